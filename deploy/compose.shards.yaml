@@ -25,8 +25,6 @@ x-environment: &environment
   TIDEGATE_HEALTH_ADDR: 0.0.0.0:7071
   TIDEGATE_INSECURE_LISTEN: "true"
   TIDEGATE_MODE: managed
-  TIDEGATE_ACK: "1"
-  TIDEGATE_ACK_WHEN_ALONE: go_on
 
 x-s1: &s1
   <<: *environment

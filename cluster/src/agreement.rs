@@ -13,15 +13,20 @@ use xxhash_rust::xxh3::xxh3_64;
 /// A witness only votes, so no other key has an effect on it.
 const OF_WITNESSES: [&str; 3] = ["cluster.name", "cluster.mode", "cluster.lease"];
 
+/// The value `auto` has a digest of its own, so that it differs from a number only on nodes that know it.
+const ACK_IS_AUTO: &str = "cluster.ack.auto";
+
 /// Returns a digest for each key that the key table marks, and that has an effect on this node.
 pub(crate) fn digests(config: &Config) -> BTreeMap<&'static str, u32> {
     KEYS.iter()
         .filter(|key| key.scope == Scope::Cluster)
-        .filter(|key| !config.cluster.is_witness || OF_WITNESSES.contains(&key.path))
-        .filter_map(|key| {
-            let text = format!("{}={}", key.path, meaning(key.path, config)?);
+        .map(|key| key.path)
+        .chain([ACK_IS_AUTO])
+        .filter(|path| !config.cluster.is_witness || OF_WITNESSES.contains(path))
+        .filter_map(|path| {
+            let text = format!("{path}={}", meaning(path, config)?);
             // A sample of Prometheus cannot hold 64 bits exactly.
-            Some((key.path, xxh3_64(text.as_bytes()) as u32))
+            Some((path, xxh3_64(text.as_bytes()) as u32))
         })
         .collect()
 }
@@ -34,8 +39,9 @@ fn meaning(path: &str, config: &Config) -> Option<Value> {
     Some(match path {
         "cluster.name" => json!(cluster.name),
         "cluster.mode" => json!(cluster.mode == Mode::Managed),
-        "cluster.ack" => json!(cluster.ack),
-        "cluster.ack_when_alone" => json!(cluster.goes_on),
+        "cluster.ack" => json!(cluster.ack?),
+        "cluster.ack_when_alone" => json!(cluster.goes_on.or(cluster.ack.map(|_| false))?),
+        ACK_IS_AUTO => json!(cluster.ack.is_none()),
         "cluster.lease" if cluster.mode == Mode::Managed => micros(cluster.lease),
         "cluster.priorities" => {
             let raised: Vec<_> = config

@@ -48,7 +48,7 @@ use tidegate_front::body::BodyBudget;
 use tidegate_front::guards::Guards;
 use tidegate_front::hrana::streams::Streams;
 use tidegate_front::local::{LocalListener, SOCKET};
-use tidegate_front::session::{ForwardLimits, Forwarder};
+use tidegate_front::session::{Currency, ForwardLimits, Forwarder};
 use tidegate_front::{Frontend, listener};
 use tidegate_node::autosize::{Limits, Sizes};
 use tidegate_node::config::{ClusterConfig, Config, Mode};
@@ -236,6 +236,8 @@ struct Node {
     /// In a managed cluster: how long this node may speak as the primary, and what it has
     /// promised.
     lease: Lease,
+    /// While this lasts, a read needs no word of the primary.
+    read_lease: Lease,
     promise: Promise,
     dashboard: Option<Arc<Dashboard>>,
     frontend: OnceLock<Arc<Frontend>>,
@@ -266,10 +268,10 @@ impl Node {
                 config.node.data_dir.display()
             )));
         }
-        let lease = match is_managed {
+        let [lease, read_lease] = [(); 2].map(|()| match is_managed {
             true => Lease::over(),
             false => Lease::unlimited(),
-        };
+        });
         let mut options = engine_options(&config, &sizes);
         options.lease = lease.clone();
         options.members = Members::unknown();
@@ -308,6 +310,7 @@ impl Node {
             guards,
             links: Arc::new(links),
             lease,
+            read_lease,
             promise: Promise::default(),
             bounds: LagBounds::default(),
             frontend: OnceLock::new(),
@@ -388,6 +391,7 @@ impl Node {
         let parts = control::Parts {
             links: self.links.clone(),
             lease: self.lease.clone(),
+            read_lease: self.read_lease.clone(),
             promise: self.promise.clone(),
             followers: self.followers.clone(),
             engine: self.slot.clone(),
@@ -466,7 +470,11 @@ impl Node {
                 ForwardLimits::default(),
                 self.tasks.stopping(),
             )
-            .in_cluster(&self.config.cluster)
+            .with_currency(Currency {
+                lease: self.read_lease.clone(),
+                is_awaited: self.config.cluster.awaits_attached(),
+                node: self.status.subscribe(),
+            })
             .with_transactions(self.config.sql.transactions),
         )
     }

@@ -180,6 +180,7 @@ async fn call(
     let call = Call {
         name: selected.map_or_else(|| name.clone(), |it| format!("{}/{name}", it.0)),
         query: match name.as_str() {
+            calls::READ if level.is_auto() => String::new(),
             calls::READ => level.to_string(),
             _ => uri.query().unwrap_or_default().to_owned(),
         },

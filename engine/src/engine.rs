@@ -234,7 +234,13 @@ impl Engine {
     /// The position that each attached replica has acknowledged, whenever one of them moves,
     /// comes or goes: what commits wait for when [`Options::ack`] asks for it.
     pub fn note_replicas(&self, applied: Vec<Seq>) {
-        self.shared.acks.note(applied);
+        self.note_replicas_within(applied, None);
+    }
+
+    /// Notes these positions, and acknowledges nothing beyond `bound`, which is what all the replicas hold that a
+    /// commit must wait for in any case.
+    pub fn note_replicas_within(&self, applied: Vec<Seq>, bound: Option<Seq>) {
+        self.shared.acks.note(applied, bound);
     }
 
     /// As many replicas as a commit waits for hold everything up to here; nothing beyond it was

@@ -17,14 +17,21 @@ pub enum Freshness {
     /// Every write that was acknowledged so many milliseconds before the read began.
     WithinMs(u32),
     /// What the node holds.
-    #[default]
     Any,
+    /// The client has named no level. A voter then gives every acknowledged write, and another node what it holds.
+    #[default]
+    Auto,
 }
 
 impl Freshness {
-    /// True if it asks for nothing.
+    /// Returns whether a primary meets this level with whatever it holds.
     pub fn is_any(&self) -> bool {
-        *self == Self::Any
+        *self >= Self::Any
+    }
+
+    /// Returns whether the client has named no level.
+    pub fn is_auto(&self) -> bool {
+        *self == Self::Auto
     }
 }
 
@@ -46,11 +53,12 @@ impl FromStr for Freshness {
                 .into_iter()
                 .find_map(bound),
         ) {
+            ("auto", _) => Ok(Self::Auto),
             ("any", _) => Ok(Self::Any),
             ("linearizable", _) => Ok(Self::Linearizable),
             (_, Some(ms @ ..=BOUND_MS_MAX)) => Ok(Self::WithinMs(ms)),
             _ => Err(format!(
-                "`{text:.40}` is not a level of freshness: use `any`, `linearizable`, or an age such as `500ms` or `5s`, \
+                "`{text:.40}` is not a level of freshness: use `auto`, `any`, `linearizable`, or an age such as `500ms` or `5s`, \
                  up to `24h`"
             )),
         }
@@ -63,6 +71,7 @@ impl fmt::Display for Freshness {
             Self::Linearizable => f.write_str("linearizable"),
             Self::WithinMs(ms) => write!(f, "{ms}ms"),
             Self::Any => f.write_str("any"),
+            Self::Auto => f.write_str("auto"),
         }
     }
 }

@@ -62,6 +62,11 @@ impl Lease {
         self.until_us.store(0, Ordering::SeqCst);
     }
 
+    /// Makes it last for ever, until it is set or ended.
+    pub fn lift(&self) {
+        self.until_us.store(UNLIMITED, Ordering::SeqCst);
+    }
+
     /// What is left of it at `now`; `None` when it never ends.
     pub fn left(&self, now: Instant) -> Option<Duration> {
         let until = self.until_us.load(Ordering::SeqCst);

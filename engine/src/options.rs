@@ -23,6 +23,8 @@ pub struct Options {
     /// Replicas that a commit should wait for besides, and does not because they are away. Answers are
     /// counted then.
     pub ack_missing: usize,
+    /// Although `ack` is zero, a commit waits for the replicas that are attached, and goes on when they are gone.
+    pub awaits_attached: bool,
     /// A commit that they do not hold after this time is answered as indeterminate.
     pub ack_wait_max: Duration,
     /// Until when this node may answer as the primary; see `lease`.
@@ -114,6 +116,7 @@ impl Options {
             data_dir: data_dir.into(),
             ack: 0,
             ack_missing: 0,
+            awaits_attached: false,
             ack_wait_max: Duration::from_secs(5),
             lease: Lease::unlimited(),
             members: Members::none(),

@@ -225,7 +225,9 @@ impl Session {
             false => None,
         };
         let (asked, outcome) = match self.freshness {
-            Freshness::Any => self.dispatch(sql, options, params, want_rows).await,
+            Freshness::Any | Freshness::Auto => {
+                self.dispatch(sql, options, params, want_rows).await
+            }
             _ => Box::pin(self.dispatch_fresh(sql, options, params, want_rows)).await,
         };
         self.schema_read_at = None;
@@ -796,13 +798,13 @@ impl Session {
         let Some(position) = position else {
             return Ok(());
         };
-        let started = Instant::now();
         let shared = self.shared();
-        if let Some(activity) = self.activity.as_ref().filter(|_| shared.options.ack > 0) {
-            activity.note_phase(Phase::WaitingForReplicas);
-        }
-        shared.acks.wait(position).await?;
-        if shared.options.ack > 0 {
+        if shared.acks.awaits_any() {
+            let started = Instant::now();
+            if let Some(activity) = &self.activity {
+                activity.note_phase(Phase::WaitingForReplicas);
+            }
+            shared.acks.wait(position).await?;
             let seconds = &shared.counters.ack_wait_seconds;
             seconds.observe_time(started.elapsed());
         }

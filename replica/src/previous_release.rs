@@ -5,6 +5,8 @@
 
 pub(crate) mod comments;
 
+use std::time::Duration;
+
 pub use comments::lost_pragma;
 use serde::{Serialize, Serializer};
 use tidegate_engine::protocol::Protocol;
@@ -92,6 +94,14 @@ pub(crate) fn wants_parts(peer: Protocol) -> bool {
 /// Tells a replica of 0.5.0 that this primary obeys a call's kill and its level of freshness.
 pub(crate) fn confirm_terms(reply: &mut pb::SessionReply) {
     (reply.took_kill, reply.keeps_freshness) = (true, true);
+}
+
+/// A coordinator of 0.5.0 knows no read leases. A primary therefore answers its request for a promise only when these
+/// are over.
+pub async fn outwait(coordinator_waits: bool, leases: impl Iterator<Item = &Duration>) {
+    if let Some(longest) = leases.max().filter(|_| !coordinator_waits) {
+        tokio::time::sleep(*longest).await;
+    }
 }
 
 /// A session that ends between two calls has the status ABORTED. Release 0.5.0 also requires this message.

@@ -49,6 +49,7 @@ use crate::wire::{self, FromFollower, Greeting};
 
 mod account;
 pub mod acknowledging;
+pub mod awaited;
 pub(crate) mod backlogs;
 mod beating;
 pub mod caller;
@@ -196,7 +197,8 @@ impl<'a> Source<'a> {
         let progress = *self.account.lock().feeding.progress();
         // A forwarded write waits for its own replica, whatever `ack` is.
         let is_idle = progress.applied() == progress.sent();
-        if is_idle || self.engine.options().ack > 0 && self.attached.counts() {
+        let options = self.engine.options();
+        if is_idle || (options.ack > 0 || options.awaits_attached) && self.attached.counts() {
             return;
         }
         let sources = Arc::strong_count(&self.ring);

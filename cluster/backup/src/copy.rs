@@ -50,7 +50,7 @@ pub async fn stream(slot: &EngineSlot, status: NodeStatus) -> Result<Response<Bo
     stream_for(Purpose::Download, slot, &status).await
 }
 
-/// The same, also on a node that is not ready, which may have the only copy, unless its rows are known to be wrong.
+/// Streams a backup also from a node that is not ready, which may have the only copy, or rows that no client is shown.
 /// The first line then has a `warning`.
 pub async fn stream_unready(
     slot: &EngineSlot,

@@ -100,7 +100,7 @@ fn recovered(first: &Epoch, plan: &RecoveryPlan) -> String {
     );
     let members = plan.survivors.as_ref().map_or(0, Vec::len);
     if members < 3 {
-        text += "\nThe cluster tolerates no failure, and by default rejects writes while it has fewer replicas than cluster.ack. \
+        text += "\nThe cluster tolerates no failure, and rejects writes while it has fewer replicas than a number in cluster.ack requires. \
                  Start empty nodes that list the survivors and each other in cluster.peers, and run `tidegate members add` and `tidegate members promote` for each";
     }
     text

@@ -54,8 +54,8 @@ pub struct CreateArgs {
     /// Databases that the token may use, such as `shop,blog_*`. Default: only `default`, or all for an admin
     #[arg(long, value_name = "NAMES")]
     database: Vec<String>,
-    /// How fresh its reads must be: `linearizable`, or an age such as 500ms
-    #[arg(long, value_name = "LEVEL", default_value = "any")]
+    /// How fresh its reads must be: `any`, `linearizable`, or an age such as 500ms
+    #[arg(long, value_name = "LEVEL", default_value = "auto")]
     freshness: tidegate_engine::Freshness,
     #[command(flatten)]
     list: List,
@@ -215,7 +215,7 @@ fn named((entry, scope): &Listed) -> Option<String> {
 }
 
 fn level((_, scope): &Listed) -> Option<String> {
-    (!scope.freshness().is_any()).then(|| scope.freshness().to_string())
+    (!scope.freshness().is_auto()).then(|| scope.freshness().to_string())
 }
 
 fn describe(listed: &Listed) -> serde_json::Value {

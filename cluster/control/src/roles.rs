@@ -366,6 +366,7 @@ impl RoleKeeper {
         let renewal = renewal.run(self.inside.stop.clone());
         self.inside.spawn(&self.parts.tasks, "renewal", renewal);
         let watch = replication_status::watch_followers(
+            !self.is_alone(),
             self.parts.followers.clone(),
             self.parts.slot.clone(),
             self.parts.status.clone(),
@@ -452,7 +453,7 @@ impl RoleKeeper {
 
     /// Opens the database, which serves nobody before it is shown.
     async fn open_unseen(&self) -> Result<Arc<Engine>, Error> {
-        self.open_waiting_for(self.parts.cluster.ack).await
+        self.open_waiting_for(self.parts.cluster.ack_least()).await
     }
 
     /// The same, for a primary whose writes wait for so many replicas.

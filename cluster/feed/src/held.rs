@@ -60,7 +60,7 @@ impl Held {
         }
         let is_held = match engine.role() {
             Role::Primary => engine.wait_held(seq).await,
-            Role::Replica if self.parts.ack <= 1 => true,
+            Role::Replica if self.ack() <= 1 => true,
             Role::Replica => timeout(WAIT_MAX, self.wait_for_others(seq)).await.is_ok(),
             Role::Starting | Role::Closed => return Err(tidegate_front::closed()),
         };
@@ -72,6 +72,12 @@ impl Held {
             ));
         }
         health::check_lease(engine)
+    }
+
+    /// Returns the number of replicas that must hold a state. The members of a managed cluster may have agreed on more.
+    fn ack(&self) -> usize {
+        let agreed = self.parts.status.borrow().control.as_ref().map(|it| it.ack);
+        self.parts.ack.max(agreed.unwrap_or(0) as usize)
     }
 
     async fn wait_for_others(&self, seq: Seq) {
@@ -108,7 +114,7 @@ impl Held {
         followers.iter().find(|f| f.node.as_str() == node)?;
         followers.sort_unstable_by_key(|follower| std::cmp::Reverse(follower.applied));
         // With fewer, the primary either takes no writes or waits for fewer (`cluster.ack_when_alone`).
-        followers.truncate(self.parts.ack);
+        followers.truncate(self.ack());
         followers.last().map(|follower| follower.applied)
     }
 }

@@ -21,7 +21,7 @@ pub struct Parts {
     pub followers: Arc<Followers>,
     /// How other nodes are reached.
     pub settings: Settings,
-    /// `cluster.ack`.
+    /// A write needs at least so many replicas.
     pub ack: usize,
     /// `changes.subscribers_max`.
     pub subscribers_max: usize,

@@ -10,6 +10,8 @@ use tidegate_engine::Freshness;
 use crate::error::WireError;
 
 static HEADER: HeaderName = HeaderName::from_static("tidegate-freshness");
+/// A request with this header reads the node's own copy of `default`, even if that may be wrong.
+pub static INSPECT: HeaderName = HeaderName::from_static("tidegate-inspect");
 /// The level in the path, which `base_url` must keep.
 static IN_PATH: HeaderName = HeaderName::from_static("tidegate-freshness-in-path");
 
@@ -49,7 +51,7 @@ pub fn take_from_path(request: &mut Request) -> Result<(), WireError> {
 
 /// Has a request ask for this level too.
 pub(crate) fn require(headers: &mut HeaderMap, level: Freshness) {
-    if !level.is_any() {
+    if !level.is_auto() {
         headers.append(&HEADER, value_of(level));
     }
 }
@@ -58,7 +60,7 @@ pub(crate) fn require(headers: &mut HeaderMap, level: Freshness) {
 pub fn asked_by(headers: &HeaderMap) -> Result<Freshness, WireError> {
     let values = headers.get_all(&HEADER).into_iter();
     let mut levels = values.flat_map(|value| value.to_str().unwrap_or("?").split(','));
-    levels.try_fold(Freshness::Any, |strictest, text| {
+    levels.try_fold(Freshness::Auto, |strictest, text| {
         Ok(strictest.min(text.parse().map_err(malformed)?))
     })
 }

@@ -180,6 +180,7 @@ impl Frontend {
         self.wait_position(headers).await?;
         let mut stream = self.stream_of(baton, who).await?;
         stream.set_freshness(level);
+        stream.set_inspecting(headers.contains_key(&freshness::INSPECT));
         stream.list(who, address, self.slow_statement);
         if headers.contains_key(&POSITION) {
             // The next primary may never have had it.

@@ -16,6 +16,7 @@
 //! transaction is gone, and the session refuses everything up to its ROLLBACK, so that the
 //! rest of the transaction does not run outside of it.
 
+mod currency;
 mod early_close;
 mod forwarder;
 mod fresh;
@@ -35,6 +36,7 @@ mod tracking;
 mod transactions;
 mod whole;
 
+pub use currency::{Currency, Doubt};
 pub(crate) use early_close::Discards;
 pub use forwarder::{ForwardLimits, Forwarder};
 pub use locks::Parked;
@@ -577,7 +579,7 @@ impl Session {
         Box::pin(async move {
             let answer = self.ask_primary(call, stake).await;
             self.note_returned(answer.as_ref().err());
-            answer
+            answer.map_err(|error| self.wish.explain(error))
         })
     }
 

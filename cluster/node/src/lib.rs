@@ -17,6 +17,7 @@
 
 #![cfg_attr(not(test), warn(clippy::disallowed_methods))]
 
+pub mod acknowledgement;
 pub mod archive_end;
 pub mod autosize;
 pub mod blocking;

@@ -20,6 +20,8 @@ pub trait OnDemand: Send + Sync {
 
     /// See [`EngineSlot::is_behind`].
     fn is_behind(&self) -> bool;
+    /// See [`EngineSlot::abstains`].
+    fn abstains(&self) -> bool;
     /// See [`EngineSlot::tenant`].
     fn tenant(&self) -> &Arc<Tenant>;
 
@@ -132,6 +134,11 @@ impl EngineSlot {
                 .on_demand
                 .as_ref()
                 .is_some_and(|opener| opener.is_behind())
+    }
+
+    /// Returns whether the primary may acknowledge writes to this named database without this copy (ADR 377).
+    pub fn abstains(&self) -> bool {
+        self.on_demand.as_ref().is_some_and(|it| it.abstains())
     }
 
     /// The open engine. Do not keep it.

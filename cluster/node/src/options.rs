@@ -11,7 +11,8 @@ use crate::config::Config;
 pub fn engine_options(config: &Config, sizes: &Sizes) -> Options {
     let sql = &config.sql;
     Options {
-        ack: to_usize(config.cluster.ack),
+        ack: to_usize(config.cluster.ack_least()),
+        awaits_attached: config.cluster.awaits_attached(),
         ack_wait_max: config.cluster.ack_timeout,
         synchronous: sql.synchronous,
         cache_kib: u32::try_from(sizes.cache.value >> 10)
@@ -40,7 +41,7 @@ pub fn engine_options(config: &Config, sizes: &Sizes) -> Options {
         protects_migrations: config.databases.protect_migrations,
         checksums: config.scrub.checksums,
         slow_statement: config.log.slow_statement,
-        overlaps_syncs: config.cluster.overlap_syncs,
+        overlaps_syncs: config.cluster.overlap_syncs && config.may_overlap_syncs(),
         limits: statement_gate::Limits {
             sql_bytes_max: sql.sql_bytes_max,
             nesting_max: sql.nesting_max,

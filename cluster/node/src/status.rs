@@ -25,6 +25,9 @@ use tidegate_replica::proof::counts::{Passes, Taken};
 use tidegate_replica::source::transfer::TransferProgress;
 use tokio::sync::watch;
 
+use crate::acknowledgement::Asked;
+use crate::config::ClusterConfig;
+
 use crate::bodies::status::ProbedMember;
 pub use backup::BackupStatus;
 
@@ -76,6 +79,8 @@ pub struct NodeStatus {
     /// On a primary: it needs no proof, because it began its epoch's rows itself or held a valid
     /// proof when it was promoted. Followers keep theirs then.
     pub is_proven_primary: bool,
+    /// This primary of a static cluster acknowledges writes without the replicas that it should have.
+    pub goes_on_alone: bool,
     /// In a managed cluster: what its members have agreed on.
     pub control: Option<ControlStatus>,
     /// The other nodes.
@@ -199,6 +204,10 @@ pub struct ControlStatus {
     /// On a primary that goes on although replicas are away: for how many writes wait instead of
     /// `cluster.ack`.
     pub waits_for_only: Option<u64>,
+    /// This follows from this member's settings and from the members.
+    pub asked: Asked,
+    /// The writes of this epoch wait for so many replicas.
+    pub ack: u64,
 }
 
 /// A member of a managed cluster.
@@ -326,6 +335,12 @@ pub type StatusReceiver = watch::Receiver<NodeStatus>;
 pub type StatusSender = watch::Sender<NodeStatus>;
 
 impl NodeStatus {
+    /// Returns what a write is to wait for in this node's cluster.
+    pub fn asked(&self, cluster: &ClusterConfig) -> Asked {
+        let of_members = self.control.as_ref().map(|it| it.asked);
+        of_members.unwrap_or_else(|| Asked::of(cluster, 2))
+    }
+
     /// Of a node that has just started.
     pub fn starting(node: &str, cluster_name: &str) -> Self {
         Self {
@@ -340,6 +355,7 @@ impl NodeStatus {
             detail: "the process has started".to_owned(),
             started: false,
             draining: false,
+            goes_on_alone: false,
             head: Position::default(),
             log_floor: 0,
             primary_head: None,

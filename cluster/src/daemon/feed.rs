@@ -22,7 +22,7 @@ impl Node {
             status: self.status.subscribe(),
             followers: self.followers.clone(),
             settings: self.settings,
-            ack: to_usize(self.config.cluster.ack),
+            ack: to_usize(self.config.cluster.ack_least()),
             subscribers_max: self.config.changes.subscribers_max,
             tasks: self.tasks.clone(),
         }

@@ -26,6 +26,7 @@ use super::origins::Origins;
 const ANSWER_BYTES_MAX: usize = MESSAGE_BYTES_MAX - (4 << 10);
 
 /// The call that runs SQL. Whatever the user's role, it only reads. Its query is a level of freshness.
+/// Without one it inspects the node's own copy, so that an operator can compare the sides of a divergence.
 pub(super) const READ: &str = "read";
 
 /// A call, as the page made it.
@@ -163,9 +164,10 @@ fn request_of(call: Call) -> Result<Request<Body>, Answer> {
     }
     if name == READ {
         who.role = Role::Read;
-        if !call.query.is_empty() {
-            request = request.header("tidegate-freshness", &call.query);
-        }
+        request = match call.query.is_empty() {
+            true => request.header(&tidegate_front::freshness::INSPECT, "1"),
+            false => request.header("tidegate-freshness", &call.query),
+        };
     }
     request
         .method(method)

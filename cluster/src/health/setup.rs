@@ -64,9 +64,10 @@ fn settings(node: &Databases, scrubs: &Figures) -> Setup {
     let is_surveyed = scrubs.copies > named.len();
     let digests = agreement::digests(config).into_iter();
     let sizes = named.into_iter().map(|id| node.bytes_of(id));
+    let asked = node.parts().frontend.status.borrow().asked(&config.cluster);
     Setup {
-        ack: config.cluster.ack,
-        goes_on_alone: config.cluster.goes_on,
+        ack: asked.ack,
+        goes_on_alone: asked.goes_on,
         syncs_commits: config.sql.synchronous == Synchronous::Full,
         lease_seconds: config.cluster.lease.as_secs_f64(),
         insecure_listen: config.is_open_to_others(),

@@ -32,7 +32,8 @@ export class DataView {
   #send = (body) => {
     const { connection, members } = this.app;
     const isWitness = members.some(({ name, role }) => name === connection.session?.node && role === "witness");
-    const other = members.find(({ role, report }) => role !== "witness" && report?.status.ready);
+    const ready = members.filter(({ role, report }) => role !== "witness" && report?.status.ready);
+    const other = ready.find(({ role }) => role === "primary") ?? ready[0];
     return isWitness && other ? connection.query(other.name, "read", body) : connection.post("/v2/pipeline", body);
   };
 

@@ -26,7 +26,7 @@ mysql:
   # Serves MySQL clients on port 3306, and makes `concurrent` the default of sql.transactions.
   enabled: false
 
-# Sections and keys of tidegate.toml (docs/configuration.md), such as `cluster: {ack: 2}`. A change restarts the pods.
+# Sections and keys of tidegate.toml (docs/configuration.md), such as `cluster: {lease: 3s}`. A change restarts the pods.
 config: {}
 # Omits the Job that checks the settings and the image before each upgrade.
 skipConfigCheck: false

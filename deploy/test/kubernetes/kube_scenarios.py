@@ -154,15 +154,11 @@ def overlay_trio(space: Namespace, writes: Writes) -> None:
     with writes.during("3 → 5"):
         overlay.set_count(5)
         space.follow_manual("members promote")
-    for ack in (2, 1):
-        with writes.during(f"Rollout of five, `ack = {ack}`"):
-            overlay.edit("overlays/trio/tidegate.toml", r"\back = \d", f"ack = {ack}")
-            overlay.apply()
-        switch_over(space, "tidegate-4")
-        if ack == 2:
-            with writes.during("Primary and a replica killed", may_fail=True), space.room_for(3):
-                kill(space, "tidegate-3", "tidegate-4")
-                until("a write without them", lambda: Client(space).execute("REPLACE INTO t VALUES (0)"))
+    switch_over(space, "tidegate-4")
+    with writes.during("Primary and a replica killed", may_fail=True), space.room_for(3):
+        kill(space, "tidegate-3", "tidegate-4")
+        until("a write without them", lambda: Client(space).execute("REPLACE INTO t VALUES (0)"))
+    switch_over(space, "tidegate-4")
     with writes.during("5 → 3, with the primary"):
         space.follow_manual("members remove")
         overlay.set_count(3)

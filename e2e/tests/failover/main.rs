@@ -2,6 +2,7 @@
 
 mod damage;
 mod deadlines;
+mod defaults;
 mod forks;
 mod forward;
 mod maintenance;

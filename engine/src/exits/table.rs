@@ -86,9 +86,9 @@ impl Condition {
             Self::Empty      => [No,     No,   No,     No,     No,       No,      No,     No,       No],
             Self::Unplaced   => [Yes,    No,   Yes,    Yes,    Yes,      No,      No,     No,       Warn],
             Self::Failed     => [Yes,    No,   Yes,    Yes,    Yes,      No,      No,     No,       No],
-            Self::Diverged   => [Yes,    No,   Yes,    Yes,    Yes,      No,      No,     No,       No],
-            Self::Stalled    => [Yes,    Yes,  Yes,    Yes,    Yes,      No,      No,     No,       No],
-            Self::Unverified => [Yes,    No,   Yes,    Yes,    Yes,      Yes,     Yes,    Yes,      Yes],
+            Self::Diverged   => [No,     No,   Yes,    Yes,    Yes,      No,      No,     No,       Warn],
+            Self::Stalled    => [No,     Yes,  Yes,    Yes,    Yes,      No,      No,     No,       Warn],
+            Self::Unverified => [No,     No,   Yes,    Yes,    Yes,      Yes,     Yes,    Yes,      Yes],
             Self::Behind     => [Yes,    Yes,  Yes,    Yes,    Yes,      No,      No,     No,       Warn],
             Self::Draining   => [Yes,    Yes,  Yes,    Yes,    Yes,      Yes,     Yes,    No,       Warn],
         };

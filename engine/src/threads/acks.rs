@@ -10,11 +10,13 @@
 //! - **held**: the position that `k` replicas have reached. It never falls, because what they
 //!   hold they still hold when they leave.
 //!
+//! A **bound** holds answers back beyond that. It is the position of the slowest replica that has a read lease, or in a
+//! static cluster with `ack = "auto"`, of the slowest that is attached.
+//!
 //! Nobody waits here but the session that is to be answered: the writer thread and the write lock
 //! are free for others meanwhile. Each waiter stands at its position and is woken once, by the
 //! acknowledgement that reaches it. One that waited too long is told that nobody knows: the
-//! commit is on this disk, and on no other for certain. It is never answered with less than was
-//! asked for.
+//! commit is on this disk, and on no other for certain. It is never answered with fewer than `k` replicas.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -38,6 +40,8 @@ struct State {
     attached: usize,
     /// As many replicas as are wanted hold everything up to here.
     held: Seq,
+    /// Where no replica is wanted, commits wait for this position. It falls when a replica attaches.
+    bound: Option<Seq>,
     /// By position, then in the order of arrival. One for each session at most.
     waiters: BTreeMap<(Seq, u64), oneshot::Sender<()>>,
     next_waiter: u64,
@@ -68,7 +72,7 @@ impl Acks {
     }
 
     /// The positions that the attached replicas have acknowledged, one for each of them.
-    pub(crate) fn note(&self, mut applied: Vec<Seq>) {
+    pub(crate) fn note(&self, mut applied: Vec<Seq>, bound: Option<Seq>) {
         applied.sort_unstable_by(|a, b| b.cmp(a));
         let mut state = self.lock();
         let was_enough = state.attached >= self.wanted;
@@ -76,19 +80,34 @@ impl Acks {
         if !self.is_quiet {
             self.tell(was_enough, state.attached);
         }
-        let reached = self
-            .wanted
-            .checked_sub(1)
-            .and_then(|last| applied.get(last));
-        if let Some(reached) = reached.filter(|reached| **reached > state.held) {
-            state.held = *reached;
-            let still_waiting = state.waiters.split_off(&(Seq::new(reached.get() + 1), 0));
-            let answered = std::mem::replace(&mut state.waiters, still_waiting);
-            drop(state);
-            for waiter in answered.into_values() {
-                waiter.send(()).ok();
+        match self.wanted.checked_sub(1) {
+            Some(last) => {
+                let reached = applied
+                    .get(last)
+                    .map(|it| bound.map_or(*it, |b| b.min(*it)));
+                state.held = state.held.max(reached.unwrap_or_default());
             }
+            None => state.bound = bound,
         }
+        let still_waiting = match self.limit(&state) {
+            Some(limit) => state.waiters.split_off(&(Seq::new(limit.get() + 1), 0)),
+            None => BTreeMap::new(),
+        };
+        let answered = std::mem::replace(&mut state.waiters, still_waiting);
+        drop(state);
+        for waiter in answered.into_values() {
+            waiter.send(()).ok();
+        }
+    }
+
+    /// Returns whether a commit waits for any replica at the moment.
+    pub(crate) fn awaits_any(&self) -> bool {
+        self.wanted > 0 || self.lock().bound.is_some()
+    }
+
+    /// Returns the position up to which commits are answered, unless all are.
+    fn limit(&self, state: &State) -> Option<Seq> {
+        (self.wanted > 0).then_some(state.held).or(state.bound)
     }
 
     /// As many replicas as are wanted hold everything up to here.
@@ -131,12 +150,13 @@ impl Acks {
         let why = match tokio::time::timeout(self.wait_max, &mut waiter.reached).await {
             Ok(Ok(())) => return Ok(()),
             Ok(Err(_)) => "the database is closing".to_owned(),
+            Err(_) if self.wanted == 0 => return Ok(()),
             Err(_) => format!("{:?} have passed", self.wait_max),
         };
         Err(Error::Indeterminate(format!(
             "committed on this node, but {why} and fewer than {} of the replicas (cluster.ack) \
              have confirmed it: it is lost if this node is. Check before you send it again",
-            self.wanted
+            self.wanted.max(1)
         )))
     }
 
@@ -148,11 +168,8 @@ impl Acks {
     }
 
     fn enter(&self, position: Seq) -> Option<Waiter<'_>> {
-        if self.wanted == 0 {
-            return None;
-        }
         let mut state = self.lock();
-        if state.held >= position {
+        if self.limit(&state)? >= position {
             return None;
         }
         let (sender, reached) = oneshot::channel();
@@ -209,12 +226,12 @@ mod tests {
     #[test]
     fn a_position_is_held_when_the_slowest_of_the_wanted_has_it() {
         let acks = Acks::new(2, LONG);
-        acks.note(seqs(&[9]));
+        acks.note(seqs(&[9]), None);
         assert_eq!((held(&acks), acks.check().is_ok()), (0, false));
-        acks.note(seqs(&[9, 4, 7]));
+        acks.note(seqs(&[9, 4, 7]), None);
         assert_eq!((held(&acks), acks.check().is_ok()), (7, true));
         // Who leaves still holds what it had, and who comes late takes nothing back.
-        acks.note(seqs(&[3, 9]));
+        acks.note(seqs(&[3, 9]), None);
         assert_eq!(held(&acks), 7);
     }
 
@@ -227,9 +244,9 @@ mod tests {
     #[tokio::test]
     async fn each_waiter_is_woken_by_the_acknowledgement_that_reaches_it() {
         let acks = Acks::new(1, LONG);
-        acks.note(seqs(&[1]));
+        acks.note(seqs(&[1]), None);
         let [mut five, mut six] = [5, 6].map(|at| acks.enter(Seq::new(at)).unwrap());
-        acks.note(seqs(&[5]));
+        acks.note(seqs(&[5]), None);
         assert!(five.reached.try_recv().is_ok());
         assert!(six.reached.try_recv().is_err(), "six is not held yet");
         assert_eq!(acks.waiting(), 1);
@@ -241,7 +258,7 @@ mod tests {
     #[tokio::test]
     async fn a_wait_that_ends_without_them_is_indeterminate() {
         let acks = Acks::new(1, Duration::from_millis(5));
-        acks.note(seqs(&[1]));
+        acks.note(seqs(&[1]), None);
         let late = acks.wait(Seq::new(2)).await;
         assert!(matches!(late, Err(Error::Indeterminate(_))), "{late:?}");
         acks.close();

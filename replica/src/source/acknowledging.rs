@@ -13,14 +13,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
-use parking_lot::MutexGuard;
-use tidegate_engine::{Engine, Seq};
+use tidegate_engine::{Engine, Role, Seq};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use crate::ids::NodeId;
 use crate::proof::{PassReport, Verdict};
+use crate::source::awaited::{Awaited, Reader, Register};
 use crate::source::followers::{FollowerStatus, Followers};
 
 /// Tells until `stop`, whichever database is open.
@@ -30,14 +31,18 @@ pub async fn run(
     stop: CancellationToken,
 ) {
     let mut register = followers.status();
+    let mut review = std::pin::pin!(tokio::time::sleep(Duration::ZERO));
     loop {
         register.mark_unchanged();
-        if let Some(engine) = &*engine.borrow_and_update() {
-            note(engine, &followers);
+        let due = (engine.borrow_and_update().as_ref()).and_then(|it| note(it, &followers));
+        if let Some(due) = due {
+            review.as_mut().reset(due.into());
         }
         tokio::select! {
             changed = register.changed() => if changed.is_err() { return },
             changed = engine.changed() => if changed.is_err() { return },
+            () = followers.leases_changed.notified() => {}
+            () = &mut review, if due.is_some() => {}
             () = stop.cancelled() => return,
         }
     }
@@ -45,40 +50,84 @@ pub async fn run(
 
 impl Followers {
     /// From now on only these members count, or everybody. When this returns nothing is told to
-    /// the engine any more for the sake of one that does not.
+    /// the engine any more for the sake of one that does not, and it gets no further read lease.
     pub fn count_only(&self, members: Option<BTreeSet<u64>>) {
-        let before = std::mem::replace(&mut *self.lock_counted(), members.clone());
+        let before = std::mem::replace(&mut self.awaited.lock().counted, members.clone());
         if before != members {
             self.status.send_modify(|_| {});
         }
     }
 
-    pub(super) fn counts(&self, node: &NodeId) -> bool {
-        let counted = self.lock_counted();
-        let all = self.status.borrow();
-        all.get(node).is_some_and(|it| counts(it, counted.as_ref()))
+    /// Grants a read lease to a member that counts. Returns the position that the member must have applied before it
+    /// uses the lease, and the lease's length.
+    ///
+    /// The lease ends before the primary's own, after which another primary may acknowledge writes. The replica's lag
+    /// shortens it, so that no commit waits for longer than one whole lease.
+    pub fn grant_read_lease(
+        &self,
+        reader: Reader,
+        engine: &Engine,
+        longest: Duration,
+    ) -> Option<(Seq, Duration)> {
+        let head = engine.head().borrow().seq;
+        let (mut awaited, now) = (self.awaited.lock(), Instant::now());
+        let lag_ms = (self.status.borrow().values())
+            .find(|it| it.member == reader.member && awaited.counts(it))?
+            .lag_ms_at(head, now);
+        let length = longest.checked_sub(Duration::from_millis(lag_ms))?;
+        let length = length.min(engine.options().lease.left(now)?);
+        if length.is_zero() {
+            return None;
+        }
+        awaited.grant(reader, length, now);
+        self.leases_changed.notify_one();
+        // The engine hears of positions only under this lock, so it has acknowledged nothing later without the reader.
+        Some((engine.held(), length))
     }
 
-    fn lock_counted(&self) -> MutexGuard<'_, Option<BTreeSet<u64>>> {
-        self.counted.lock()
+    /// Stops waiting for a reader that uses its lease no more.
+    pub fn release_read_lease(&self, reader: Reader) {
+        self.awaited.lock().release(reader);
+        self.leases_changed.notify_one();
+    }
+
+    /// Returns for how long each member may still hold a read lease of this process.
+    pub fn read_leases_left(&self) -> BTreeMap<u64, Duration> {
+        self.awaited.lock().leases_left(Instant::now())
+    }
+
+    /// Returns whether the commits of a static primary with `ack = "auto"` wait for any replica.
+    pub fn awaits_any(&self) -> bool {
+        self.awaited.lock().has_attached()
+    }
+
+    pub(super) fn counts(&self, node: &NodeId) -> bool {
+        let awaited = self.awaited.lock();
+        let all = self.status.borrow();
+        all.get(node).is_some_and(|it| awaited.counts(it))
     }
 }
 
-fn note(engine: &Engine, followers: &Followers) {
-    // Held until the engine has heard it: see `count_only`.
-    let counted = followers.lock_counted();
-    let held = held(&followers.status.borrow(), counted.as_ref());
-    engine.note_replicas(held);
+/// Returns when the engine must be told again, at the latest.
+fn note(engine: &Engine, followers: &Followers) -> Option<Instant> {
+    let head = engine.head().borrow().seq;
+    // Held until the engine has heard it: see `count_only` and `grant_read_lease`.
+    let (mut awaited, now) = (followers.awaited.lock(), Instant::now());
+    let all = followers.status.borrow();
+    let bound = match engine.options().awaits_attached && engine.role() == Role::Primary {
+        true => awaited.bound_of_attached(&all, head, now),
+        false => awaited.bound_of_readers(&all, now),
+    };
+    let held = held(&all, &awaited);
+    drop(all);
+    engine.note_replicas_within(held, bound);
+    awaited.review_at(now)
 }
 
 /// The position of each replica that counts.
-fn held(all: &BTreeMap<NodeId, FollowerStatus>, counted: Option<&BTreeSet<u64>>) -> Vec<Seq> {
-    let attached = all.values().filter(|status| counts(status, counted));
+fn held(all: &Register, awaited: &Awaited) -> Vec<Seq> {
+    let attached = all.values().filter(|status| awaited.counts(status));
     attached.map(|status| status.applied).collect()
-}
-
-fn counts(status: &FollowerStatus, counted: Option<&BTreeSet<u64>>) -> bool {
-    status.is_attached() && counted.is_none_or(|members| members.contains(&status.member))
 }
 
 impl FollowerStatus {
@@ -102,8 +151,6 @@ impl FollowerStatus {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Instant;
-
     use super::*;
 
     fn follower(applied: u64, connected: bool, verdict: Option<Verdict>) -> FollowerStatus {
@@ -126,7 +173,7 @@ mod tests {
         ];
         let all = all.map(|(name, status)| (NodeId::new(name).unwrap(), status));
         let all = BTreeMap::from(all);
-        let mut held = held(&all, None);
+        let mut held = held(&all, &Awaited::default());
         held.sort_unstable();
         assert_eq!(held, [3, 5, 9].map(Seq::new));
     }
@@ -153,8 +200,9 @@ mod tests {
         };
         // A wiped node has its old name and a new number.
         let all = BTreeMap::from([member("n2", 22, 7), member("n3", 34, 9)]);
-        let in_sync = BTreeSet::from([22, 33]);
-        assert_eq!(held(&all, Some(&in_sync)), [Seq::new(7)]);
-        assert_eq!(held(&all, None).len(), 2);
+        let mut awaited = Awaited::default();
+        assert_eq!(held(&all, &awaited).len(), 2);
+        awaited.counted = Some([22, 33].into());
+        assert_eq!(held(&all, &awaited), [Seq::new(7)]);
     }
 }

@@ -9,19 +9,20 @@
 //! because the older is most often a connection that died without a word; if both belong to
 //! different processes that live, the log says so each time.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Instant;
 
 use parking_lot::{Mutex, MutexGuard};
 use tidegate_engine::Seq;
 use tidegate_engine::protocol::Protocol;
-use tokio::sync::{mpsc, watch};
+use tokio::sync::{Notify, mpsc, watch};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::ids::{BootId, NodeId};
 use crate::proof::counts::Passes;
 use crate::proof::{PassProgress, PassReport};
+use crate::source::awaited::Awaited;
 use crate::source::backlogs::Backlogs;
 use crate::source::resumption::Transfers;
 use crate::source::retention::Held;
@@ -116,8 +117,10 @@ pub struct Followers {
     pub(crate) feed_uses: watch::Sender<u64>,
     /// The newest base backup of that archive, as peers are told it.
     base_backup: watch::Sender<Option<String>>,
-    /// Members whose acknowledgements count; `None` for everybody's. See `acknowledging`.
-    pub(crate) counted: Mutex<Option<BTreeSet<u64>>>,
+    /// Commits wait for these replicas.
+    pub(super) awaited: Mutex<Awaited>,
+    /// A read lease was granted or returned.
+    pub(super) leases_changed: Notify,
     /// The batches that their sources share.
     pub(super) ring: Mutex<ring::Current>,
     /// The snapshots that they have asked for.
@@ -187,7 +190,8 @@ impl Followers {
             kept_for_mirror: Mutex::default(),
             feed_uses: watch::Sender::new(0),
             base_backup: watch::Sender::new(None),
-            counted: Mutex::new(None),
+            awaited: Mutex::default(),
+            leases_changed: Notify::new(),
             ring: Mutex::default(),
             transfers: Transfers::default(),
             backlogs: Backlogs::default(),

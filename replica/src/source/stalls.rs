@@ -72,7 +72,7 @@ impl Followers {
     /// Enters a report, and adds a pending order to its answer.
     pub(super) fn hear_stall(&self, node: NodeId, number: u64, answer: &mut MetadataMap) {
         // A static replica that has never followed this node may belong to another cluster.
-        let is_managed = self.counted.lock().is_some();
+        let is_managed = self.awaited.lock().counted.is_some();
         let has_slot = (self.status.borrow().get(&node)).is_some_and(|it| it.slot.is_some());
         if !is_managed && !has_slot {
             return;

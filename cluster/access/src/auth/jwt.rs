@@ -164,7 +164,7 @@ impl Keys {
             payload
                 .tidegate_freshness
                 .as_deref()
-                .unwrap_or("any")
+                .unwrap_or("auto")
                 .parse()
                 .ok()?,
         );

@@ -20,7 +20,7 @@ const PATTERNS_MAX: usize = 256;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Scope {
     extent: Extent,
-    #[serde(default, skip_serializing_if = "Freshness::is_any")]
+    #[serde(default, skip_serializing_if = "Freshness::is_auto")]
     freshness: Freshness,
 }
 
@@ -57,7 +57,7 @@ impl Scope {
     const fn of(extent: Extent) -> Self {
         Self {
             extent,
-            freshness: Freshness::Any,
+            freshness: Freshness::Auto,
         }
     }
 

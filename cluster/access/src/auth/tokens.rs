@@ -112,7 +112,7 @@ fn parse_line(line: &str) -> Result<(Entry, Scope), String> {
         .into_iter()
         .partition(|word| word.starts_with("fresh="));
     let level = match *levels {
-        [] => Freshness::Any,
+        [] => Freshness::Auto,
         [level] => level["fresh=".len()..].parse()?,
         _ => return Err("has `fresh=` twice".to_owned()),
     };

@@ -45,9 +45,7 @@ pub(super) fn copies(cluster: &Cluster, found: &mut Findings) -> Option<String> 
     if copies < 2 {
         let remedy = match cluster.is_managed() {
             true => "Add a voter with `tidegate members add` and `tidegate members promote`.",
-            false => {
-                "Start a replica with `tidegate serve --role replica --primary PEER_URL`, and set `cluster.ack = 1`."
-            }
+            false => "Start a replica with `tidegate serve --role replica --primary PEER_URL`.",
         };
         found.add(
             Critical,
@@ -65,14 +63,14 @@ pub(super) fn copies(cluster: &Cluster, found: &mut Findings) -> Option<String> 
                 Critical,
                 name,
                 problem,
-                "Set `cluster.ack = 1` on every node.",
+                "Remove `cluster.ack = 0` from every node.",
             );
         } else if setup.ack > 0
             && setup.ack >= copies.saturating_sub(1) as u64
             && !setup.goes_on_alone
         {
-            let remedy = "Keep more replicas than `cluster.ack`. A managed cluster can instead set \
-                          `cluster.ack_when_alone = \"go_on\"`.";
+            let remedy = "Keep more replicas than `cluster.ack`, or leave that setting and \
+                          `cluster.ack_when_alone` at `auto`.";
             found.add(
                 Warning,
                 name,

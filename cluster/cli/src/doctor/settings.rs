@@ -6,7 +6,7 @@ use super::facts::Cluster;
 use super::findings::Findings;
 use super::findings::Level::Warning;
 
-/// The checks `copies` and `lease` report these keys, which nodes of release 0.4.0 tell as well.
+/// The checks `copies` and `lease` report these keys.
 const OF_OTHER_CHECKS: [&str; 3] = ["cluster.ack", "cluster.ack_when_alone", "cluster.lease"];
 
 /// Each key is compared among the nodes that report it.

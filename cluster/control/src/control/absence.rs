@@ -81,7 +81,7 @@ mod tests {
         (0..100).find(|second| {
             let (mut other, signs) = seen(*second);
             absences.judge(&mut other, signs, start + Duration::from_secs(*second));
-            asked.company(&state, &[other], EXCUSED_MAX * 10).is_some()
+            state.company(asked, &[other], EXCUSED_MAX * 10).is_some()
         })
     }
 

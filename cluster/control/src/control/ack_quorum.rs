@@ -5,22 +5,18 @@
 //! new epoch, after which the next election needs only its own position. When a replica has caught up, the primary
 //! requests an epoch in which writes wait for it. Until then no replica joins the in-sync set, because any member of
 //! that set can be elected.
+//!
+//! With `cluster.ack = "auto"` the number follows from the members, so a change of these may need a new epoch too.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+pub use tidegate_node::acknowledgement::Asked;
+
+use super::membership::Records;
 use super::quorum::MemberId;
 use super::replica::Replica;
 use super::state::State;
-
-/// What this node is set up to do as a primary.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Asked {
-    /// Replicas that a write waits for.
-    pub ack: u64,
-    /// With fewer there, a write waits for those.
-    pub goes_on: bool,
-}
 
 /// A replica that is away for longer is not waited for. A restart is shorter.
 const AWAY_MAX: Duration = Duration::from_secs(2);
@@ -31,50 +27,63 @@ const JOINING_LAG_MAX: Duration = Duration::from_secs(5);
 /// A primary that has just begun leaves things as they are for so long.
 const REIGN_MIN: Duration = Duration::from_secs(1);
 
-impl Asked {
+/// Counts the members that hold data and may become the primary. One whose disk was replaced has two records for a while.
+pub(super) fn data_members(records: &Records) -> usize {
+    let may_lead = records
+        .values()
+        .filter(|it| !it.member.is_witness && !it.never_primary);
+    BTreeSet::from_iter(may_lead.map(|it| &it.member.name)).len()
+}
+
+impl State {
     /// Writes of this epoch wait for fewer replicas than was asked for.
-    pub fn is_lowered(&self, state: &State) -> bool {
-        state.ack < self.ack
+    pub fn is_lowered(&self, asked: Asked) -> bool {
+        self.ack < asked.ack
     }
 
-    /// One that is level may join. While writes wait for fewer than they should, only those come in
-    /// without whom nothing is answered.
-    pub fn admits(&self, state: &State) -> bool {
-        !self.is_lowered(state) || state.in_sync.len() as u64 <= state.ack
+    /// Returns whether a replica that is level may join. If writes wait for fewer because replicas were away, only
+    /// those come in without whom nothing is answered.
+    pub fn admits(&self, asked: Asked) -> bool {
+        let has_gone_on = self.is_lowered(asked) && (asked.goes_on || self.ack == 0);
+        !has_gone_on || self.in_sync.len() as u64 <= self.ack
     }
 
     /// Those with whom a new epoch should begin, if the present one counts on too many or too few.
     pub fn company(
         &self,
-        state: &State,
+        asked: Asked,
         replicas: &[Replica],
         led_for: Duration,
     ) -> Option<BTreeSet<MemberId>> {
-        if !self.goes_on || led_for < REIGN_MIN {
+        if led_for < REIGN_MIN {
             return None;
         }
         let is_near = |r: &Replica| {
             let is_away = r.differs || r.silence.min(led_for) > AWAY_MAX;
             r.is_attached || !is_away
         };
-        let others = state.in_sync.iter().filter(|m| state.primary != Some(**m));
+        let others = self.in_sync.iter().filter(|m| self.primary != Some(**m));
         let near = others.filter(|member| {
             let replica = replicas.iter().find(|r| r.member == **member);
             replica.map_or(led_for <= AWAY_MAX, is_near)
         });
         let near: BTreeSet<_> = near.copied().collect();
+        if self.ack > asked.ack {
+            return Some(near);
+        }
         let is_joining = |r: &&Replica| {
             let follows = r.member != 0 && r.is_attached && r.lag <= JOINING_LAG_MAX;
             follows && !near.contains(&r.member) && led_for <= JOINING_MAX
         };
         let joining = replicas.iter().filter(is_joining).count();
-        if ((near.len() + joining) as u64) < state.ack {
+        if asked.goes_on && ((near.len() + joining) as u64) < self.ack {
             return (led_for > AWAY_MAX).then_some(near);
         }
-        let level = replicas.iter().filter(|r| r.is_level(state));
+        let level = replicas.iter().filter(|r| r.is_level(self));
         let level: BTreeSet<_> = level.map(|r| r.member).collect();
-        let may_rise = self.ack.min(level.len() as u64) > state.ack;
-        may_rise.then_some(level)
+        let possible = asked.ack.min(level.len() as u64);
+        // An epoch that does not go on waits for the whole number, so writes would stop with fewer.
+        (possible > self.ack && (asked.goes_on || possible == asked.ack)).then_some(level)
     }
 }
 
@@ -100,7 +109,7 @@ mod tests {
     }
 
     fn company(asked: Asked, state: &State, replicas: &[Replica]) -> Option<Vec<MemberId>> {
-        let found = asked.company(state, replicas, Duration::from_secs(60));
+        let found = state.company(asked, replicas, Duration::from_secs(60));
         found.map(|members| members.into_iter().collect())
     }
 
@@ -119,14 +128,14 @@ mod tests {
             ..GO_ON
         };
         assert_eq!(company(waits, &both, &[away(2, 9, 60)]), None);
-        let begun = GO_ON.company(&both, &[away(2, 9, 60)], Duration::from_millis(1_900));
+        let begun = both.company(GO_ON, &[away(2, 9, 60)], Duration::from_millis(1_900));
         assert_eq!(begun, None, "it may come yet");
     }
 
     #[test]
     fn one_that_returns_is_counted_on_when_it_has_caught_up_and_joins_no_earlier() {
         let alone = state(&[1], 0);
-        assert!(GO_ON.is_lowered(&alone) && !GO_ON.admits(&alone));
+        assert!(alone.is_lowered(GO_ON) && !alone.admits(GO_ON));
         let mut slow = replica(2, 9);
         slow.lag = Duration::from_secs(2);
         for late in [slow, replica(2, 8), away(2, 9, 1), replica(0, 9)] {
@@ -135,11 +144,30 @@ mod tests {
         assert_eq!(company(GO_ON, &alone, &[replica(2, 9)]), Some(vec![2]));
         // The epoch that begins then answers nothing before it has joined.
         let together = state(&[1], 1);
-        assert!(GO_ON.admits(&together));
-        let after = |seconds| GO_ON.company(&together, &[slow], Duration::from_secs(seconds));
+        assert!(together.admits(GO_ON));
+        let after = |seconds| together.company(GO_ON, &[slow], Duration::from_secs(seconds));
         assert_eq!(after(14), None, "it is coming");
         assert_eq!(after(16), Some(BTreeSet::new()), "it does not come");
         assert_eq!(company(GO_ON, &state(&[1, 2], 1), &[replica(2, 9)]), None);
+    }
+
+    #[test]
+    fn a_cluster_that_waits_follows_its_shape_only_when_enough_replicas_are_level() {
+        let waits = |ack| Asked {
+            ack,
+            goes_on: false,
+        };
+        let (one, two) = (
+            [replica(2, 9), away(3, 9, 3)],
+            [replica(2, 9), replica(3, 9)],
+        );
+        let grown = state(&[1, 2], 1);
+        assert!(grown.admits(waits(2)) && !state(&[1], 0).admits(waits(2)));
+        assert_eq!(company(waits(2), &grown, &one), None);
+        assert_eq!(company(waits(2), &state(&[1], 0), &one), None);
+        assert_eq!(company(waits(2), &grown, &two), Some(vec![2, 3]));
+        let shrunk = state(&[1, 2, 3], 2);
+        assert_eq!(company(waits(1), &shrunk, &one), Some(vec![2]));
     }
 
     #[test]

@@ -205,7 +205,7 @@ impl Ballot {
         self.quorum.is_met(|member| self.has_promised(member))
     }
 
-    fn has_promised(&self, member: MemberId) -> bool {
+    pub(super) fn has_promised(&self, member: MemberId) -> bool {
         let answer = self.answers.get(&member);
         answer.is_some_and(|answer| answer.promised == self.epoch)
     }

@@ -259,7 +259,7 @@ impl Control {
             records: members.records,
             running: probed.running,
             coordinator: self.id,
-            ack: self.asked.ack,
+            ack: self.asked().ack,
             newcomer: probed.newcomer,
         })
     }

@@ -343,6 +343,7 @@ impl Coordinator {
         let seal = WordCall::Seal {
             epoch,
             accepts_loss,
+            awaits_readers: true,
         };
         let mut answers = self.ask_all::<SealedWord>(members, seal, patience);
         let own = self.control.clone();

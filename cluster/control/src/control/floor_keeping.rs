@@ -44,7 +44,7 @@ impl Control {
         }
         drop(probes);
         let (epoch, engine) = (self.local_voter.holds()?, self.parts.engine.get()?);
-        if self.asked.ack == 0 || !self.leads_in(epoch) || engine.epoch() != epoch {
+        if self.cluster.ack == Some(0) || !self.leads_in(epoch) || engine.epoch() != epoch {
             return None;
         }
         let head = engine.head().borrow().seq.get();

@@ -30,6 +30,8 @@ pub(super) struct Hearing {
     know_floors: BTreeSet<MemberId>,
     /// The floor with which each member has compared its named databases.
     compared: BTreeMap<MemberId, Floor>,
+    /// These members may hold a read lease of the old primary until then.
+    readers: BTreeMap<MemberId, Instant>,
 }
 
 impl Hearing {
@@ -53,6 +55,10 @@ impl Hearing {
         self.recovers_in = self.recovers_in.max(word.recovers_in);
         self.extents.extend(word.extent.map(|it| (member, it)));
         self.candidacies.insert(member, word.candidacy);
+        if ballot.state.primary == Some(member) {
+            let until = |(id, left): (&MemberId, &Duration)| (*id, Instant::now() + *left);
+            self.readers = word.readers.iter().map(until).collect();
+        }
         if let Some(floor) = &word.floor {
             self.evidence.floor.merge(floor);
             self.know_floors.insert(member);
@@ -84,8 +90,12 @@ impl Hearing {
     }
 
     pub fn judge(&self, ballot: &Ballot) -> Result<Outcome, String> {
-        self.evidence
-            .judge(ballot, |it| it.choose_by(&self.candidacies))
+        let mut outcome = (self.evidence).judge(ballot, |it| it.choose_by(&self.candidacies))?;
+        // A member gives up its read lease with its promise. A silent one must lose it before another primary leads.
+        let silent = (self.readers.iter()).filter(|(id, _)| !ballot.has_promised(**id));
+        let not_before = &mut outcome.choice.not_before;
+        *not_before = (*not_before).max(silent.map(|(_, until)| *until).max());
+        Ok(outcome)
     }
 
     /// Has the data members compare their named databases with the floor. Returns false if all had done so already.

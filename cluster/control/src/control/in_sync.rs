@@ -48,7 +48,7 @@ pub struct Counting {
     away_max: Duration,
     /// How long an election takes at the measured pace. Nobody leaves for a shorter absence.
     pub(super) election: Duration,
-    asked: Asked,
+    pub(super) asked: Asked,
 }
 
 /// A member that is not counted until it is decided whether it leaves.
@@ -105,7 +105,7 @@ impl Counting {
             held,
             (led_for, self.away_max.max(self.election)),
         );
-        let wish = wish.filter(|wish| !matches!(wish, Wish::Join(_)) || self.asked.admits(state));
+        let wish = wish.filter(|wish| !matches!(wish, Wish::Join(_)) || state.admits(self.asked));
         if let Some(Wish::Leave(member)) = wish {
             self.leaving = Some(Leaving {
                 member,

@@ -41,6 +41,11 @@ impl Terms {
         self.lease / 5
     }
 
+    /// A read lease lasts at most so long, and a write waits a quarter longer for a holder that has fallen silent.
+    pub fn reading(self) -> Duration {
+        self.lease / 2
+    }
+
     /// A primary that was not heard for so long may be dead.
     pub fn suspicion(self) -> Duration {
         self.lease * 3 / 5

@@ -58,6 +58,7 @@ mod preference;
 mod probes;
 pub mod quorum;
 mod reach;
+mod read_leases;
 pub mod recovery;
 mod replica;
 mod reporting;
@@ -82,7 +83,7 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tidegate_engine::Lease;
 use tidegate_engine::store::{DATABASE_FILE, Synchronous};
-use tidegate_node::config::Config;
+use tidegate_node::config::{ClusterConfig, Config};
 use tidegate_node::error::Error;
 use tidegate_node::mounted::EngineSlot;
 use tidegate_node::status::StatusSender;
@@ -126,6 +127,8 @@ pub struct Parts {
     pub links: Arc<Links>,
     /// Looked at by the engine before it answers.
     pub lease: Lease,
+    /// While this lasts, this replica holds every acknowledged write.
+    pub read_lease: Lease,
     /// Looked at by the stream before it acknowledges.
     pub promise: Promise,
     /// Who follows.
@@ -145,7 +148,7 @@ pub struct Control {
     id: MemberId,
     name: String,
     terms: Terms,
-    asked: Asked,
+    cluster: ClusterConfig,
     addresses: Arc<Addresses>,
     files: Files,
     raft: Raft<Types>,
@@ -195,6 +198,9 @@ pub struct Control {
     callers: Mutex<returning::Callers>,
     priority: AtomicU16,
     started_ms: i64,
+    started: Instant,
+    /// This is locked while [`Parts::read_lease`] changes, so that no late grant undoes a promise.
+    own_read_lease: Mutex<()>,
     named: OnceLock<Arc<dyn NamedDatabases>>,
     /// The runtime that serves clients and replication.
     workers: Handle,
@@ -275,10 +281,9 @@ impl Control {
             id: identity.id,
             name: identity.name,
             terms,
-            asked: Asked {
-                ack: config.cluster.ack,
-                goes_on: config.cluster.goes_on,
-            },
+            cluster: config.cluster.clone(),
+            own_read_lease: Mutex::default(),
+            started: Instant::now(),
             addresses,
             rollback: watch::Sender::default(),
             floor: Mutex::new(stored_floor(&files)),
@@ -366,6 +371,7 @@ impl Control {
         tasks.spawn("member probes", self.clone().keep_probing(stop.clone()));
         if self.parts.keeper.is_some() {
             tasks.spawn("lease", tenure::renew(self.clone(), stop.clone()));
+            tasks.spawn("read lease", self.clone().keep_read_lease(stop.clone()));
             tasks.spawn("tenure", tenure::obey(self.clone(), stop));
         }
     }
@@ -389,6 +395,11 @@ impl Control {
 
     fn is_witness(&self) -> bool {
         self.parts.keeper.is_none()
+    }
+
+    /// Returns what the writes of this member are to wait for when it leads.
+    fn asked(&self) -> Asked {
+        Asked::of(&self.cluster, ack_quorum::data_members(&self.records()))
     }
 
     /// What is agreed on, as far as this member knows.

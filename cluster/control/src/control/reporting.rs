@@ -51,7 +51,7 @@ impl Control {
             })
             .collect();
         told.sort_by(|a, b| a.node.cmp(&b.node));
-        let leads = agreed.primary == Some(self.id);
+        let (leads, asked) = (agreed.primary == Some(self.id), self.asked());
         self.parts.status.send_modify(|status| {
             status.epoch = status.epoch.max(agreed.epoch);
             if let Some(primary) = agreed.primary {
@@ -61,7 +61,9 @@ impl Control {
                 epoch: agreed.epoch,
                 members: told,
                 lease: leads.then(|| self.parts.lease.clone()),
-                waits_for_only: (leads && self.asked.is_lowered(&agreed)).then_some(agreed.ack),
+                waits_for_only: (leads && agreed.is_lowered(asked)).then_some(agreed.ack),
+                asked,
+                ack: agreed.ack,
             });
             if self.is_witness() {
                 status.role = Role::Witness;

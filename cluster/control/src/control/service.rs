@@ -13,7 +13,7 @@ use serde::de::DeserializeOwned;
 use tidegate_proto::MESSAGE_BYTES_MAX;
 use tidegate_proto::peer::v1 as pb;
 use tidegate_proto::peer::v1::control_server::{Control as Served, ControlServer};
-use tidegate_replica::previous_release::Level;
+use tidegate_replica::previous_release::{self, Level};
 use tidegate_replica::source::caller::Caller;
 use tokio::sync::{mpsc, oneshot};
 use tonic::service::Routes;
@@ -180,9 +180,21 @@ impl Served for Service {
             WordCall::Seal {
                 epoch,
                 accepts_loss,
+                awaits_readers,
             } => {
                 let sealed = control.seal(epoch, accepts_loss).await;
-                encode(&sealed.map_err(Status::unavailable)?)
+                let sealed = sealed.map_err(Status::unavailable)?;
+                previous_release::outwait(awaits_readers, sealed.readers.values()).await;
+                encode(&sealed)
+            }
+            WordCall::Read { epoch, reader } => {
+                let reader = control.reader(&caller, reader)?;
+                encode(&control.grant_read_lease(epoch, reader).await)
+            }
+            WordCall::Return { reader } => {
+                let reader = control.reader(&caller, reader)?;
+                control.parts.followers.release_read_lease(reader);
+                encode(&())
             }
         }
     }
@@ -345,6 +357,7 @@ impl Control {
         let promised = tokio::task::spawn_blocking(promise).await;
         let promised = promised.map_err(|error| error.to_string())?;
         let promised = promised.map_err(|error| error.to_string())?;
+        self.end_read_lease();
         if accepts_loss {
             self.loss_accepted.send_replace(epoch);
         }
@@ -364,6 +377,10 @@ impl Control {
             _ => None,
         };
         if let Some(holding) = &mut holding {
+            let asked = self.asked();
+            // An operator who accepts a loss wants the survivors to take writes.
+            let must_go_on = accepts_loss && self.cluster.ack.is_none();
+            (holding.ack, holding.goes_on) = (asked.ack, asked.goes_on || must_go_on);
             holding.is_fit &= !self.is_unfit() && !tidegate_engine::watchdog::hangs();
             // One database must not stop the others where no member can have more of it, or an operator has decided.
             let is_alone = self
@@ -383,6 +400,7 @@ impl Control {
             }
         }
         SealedWord {
+            readers: self.read_leases_left(),
             floor: Some(self.floor()),
             candidacy: self.weigh_damage(holding.as_mut()),
             extent: self.named().map(|it| it.extent()),

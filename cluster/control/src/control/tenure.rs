@@ -20,6 +20,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::Control;
 use super::absence::{Absences, Signs, is_expected};
+use super::ack_quorum::Asked;
 use super::assignment::Assignment;
 use super::floor::Floor;
 use super::full_set::{FullSet, Seen};
@@ -118,7 +119,7 @@ pub(super) async fn keep_in_sync(
     stop: CancellationToken,
 ) -> Result<(), Infallible> {
     let mut reign: Option<(Reign, FullSet)> = None;
-    let mut counting = Counting::new(control.terms.hold(), control.asked);
+    let mut counting = Counting::new(control.terms.hold(), control.asked());
     let mut state = control.state.clone();
     let mut replicas = control.parts.followers.status();
     loop {
@@ -327,11 +328,12 @@ impl Control {
         state: &State,
         full: &mut FullSet,
         replicas: &[Replica],
+        asked: Asked,
     ) -> Option<Vec<Seen>> {
         let seen = || self.named().map(|it| it.replicas());
         let level = replicas
             .iter()
-            .filter(|it| it.is_level(state) && self.asked.admits(state));
+            .filter(|it| it.is_level(state) && state.admits(asked));
         full.review(
             state,
             &level.map(|it| it.member).collect(),
@@ -348,6 +350,8 @@ impl Control {
         counting: &mut Counting,
         full: &mut FullSet,
     ) {
+        let asked = self.asked();
+        counting.asked = asked;
         self.count_only(state.epoch, &counting.counted(state));
         let (Ok(members), Some(engine)) = (self.members().await, self.parts.engine.get()) else {
             return;
@@ -370,7 +374,7 @@ impl Control {
             all
         };
         let (mut joinable, mut company, mut undecided) = (replicas(reign), replicas(reign), None);
-        let seen = self.review_full_set(state, full, &joinable);
+        let seen = self.review_full_set(state, full, &joinable, asked);
         if let Some(seen) = &seen {
             let is_member = |it: &Replica| state.in_sync.contains(&it.member);
             joinable.retain(|it| is_member(it) || full.may_join(state, it.member, seen));
@@ -378,7 +382,7 @@ impl Control {
             company.retain(|it| {
                 let named = seen.iter().find(|named| named.member == it.member);
                 is_member(it)
-                    || !self.asked.is_lowered(state)
+                    || !state.is_lowered(asked)
                     || named.is_some_and(|named| named.is_near && !named.is_unfit)
             });
             let mut blamed = seen.clone();
@@ -398,7 +402,7 @@ impl Control {
         let (member, joins) = match wish.or(undecided) {
             None => {
                 drop(engine);
-                return self.look_for_company(state, reign, &company).await;
+                return self.look_for_company(state, asked, reign, &company).await;
             }
             Some(Wish::Join(member)) => (member, true),
             Some(Wish::Leave(member)) => (member, false),
@@ -408,7 +412,13 @@ impl Control {
             self.await_full_set(state, full);
         } else {
             self.count_only(state.epoch, &counting.counted(state));
-            if !counting.may_leave(state, &replicas(reign), engine.held()) {
+            // Writes to named databases wait for the set, so a member stays in it while it may read its own copies.
+            let may_read = self
+                .parts
+                .followers
+                .read_leases_left()
+                .contains_key(&member);
+            if may_read || !counting.may_leave(state, &replicas(reign), engine.held()) {
                 return;
             }
         }
@@ -488,16 +498,22 @@ impl Control {
     }
 
     /// Asks for an epoch in which writes wait for those that are there.
-    async fn look_for_company(&self, state: &State, reign: &mut Reign, replicas: &[Replica]) {
+    async fn look_for_company(
+        &self,
+        state: &State,
+        asked: Asked,
+        reign: &mut Reign,
+        replicas: &[Replica],
+    ) {
         let now = Instant::now();
-        let company = self.asked.company(state, replicas, reign.since.elapsed());
+        let company = state.company(asked, replicas, reign.since.elapsed());
         let Some(company) = company.filter(|_| now >= reign.next_count) else {
             return;
         };
         tracing::info!(
             epoch = state.epoch,
             replicas = company.len(),
-            "writes will wait only for the available replicas"
+            "writes will wait for another number of replicas"
         );
         if let Err(why) = self.count_on(state.epoch, company).await {
             tracing::warn!("no epoch could be started for the available replicas: {why}");

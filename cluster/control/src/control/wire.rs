@@ -62,6 +62,18 @@ pub enum WordCall {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         floor: Option<Floor>,
     },
+    /// A replica asks the primary for a read lease. Answered with a [`ReadGrant`], or nothing.
+    Read {
+        /// The epoch in which it follows.
+        epoch: u64,
+        /// The member that asks, and its run.
+        reader: (MemberId, u64),
+    },
+    /// A replica uses its read lease no more.
+    Return {
+        /// The member that has held it, and its run.
+        reader: (MemberId, u64),
+    },
     /// In an election. Answered with whether one of the member's named databases is below this floor.
     Compare {
         /// The highest that a member knows.
@@ -91,7 +103,19 @@ pub enum WordCall {
         /// An operator has accepted that it may lack acknowledged writes.
         #[serde(default)]
         accepts_loss: bool,
+        /// The coordinator waits for the read leases that the answer names. One of release 0.5.0 does not.
+        #[serde(default)]
+        awaits_readers: bool,
     },
+}
+
+/// A primary acknowledges no further write without this replica, for so long.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub struct ReadGrant {
+    /// The writes that it has acknowledged so far end here.
+    pub acknowledged: u64,
+    /// It counts from the moment at which the replica has asked.
+    pub length: Duration,
 }
 
 /// What a member knows.
@@ -226,6 +250,9 @@ pub struct SealedWord {
     /// How far it knows that writes were acknowledged.
     #[serde(default)]
     pub floor: Option<Floor>,
+    /// These members may hold a read lease of this one for so long.
+    #[serde(default)]
+    pub readers: BTreeMap<MemberId, Duration>,
 }
 
 /// Everything else.

@@ -201,8 +201,9 @@ impl RoleKeeper {
             reach: (own.standing.history.epoch().get(), own.standing.seq.get()),
             is_sound: engine.rolled_back().is_none() && !is_doubtful,
             is_fit: self.could_lead,
-            ack: self.parts.cluster.ack,
-            goes_on: self.parts.cluster.goes_on,
+            // The control plane knows the members, and fills these in.
+            ack: 0,
+            goes_on: false,
         })
     }
 

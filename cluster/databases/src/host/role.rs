@@ -106,7 +106,7 @@ impl Host {
             let records = openings(&mut *reader).ok()?;
             Some(!records.iter().any(|it| is_forced(&it.why)))
         };
-        self.parts.config.cluster.ack == 0
+        self.parts.config.cluster.ack_least() == 0
             || self.parts.frontend.engine.get().and_then(is_lossless) != Some(true)
     }
 

@@ -26,7 +26,7 @@ impl Membership {
                 "{node} is a witness: name a node that holds data"
             )));
         }
-        if self.host.parts().member == 0 || config.cluster.ack == 0 {
+        if self.host.parts().member == 0 || config.cluster.ack_least() == 0 {
             return Err(refused(format!(
                 "a shard needs cluster.mode = managed and cluster.ack of 1 or more, which {node} does not have"
             )));

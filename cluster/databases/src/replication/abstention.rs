@@ -14,7 +14,12 @@ impl Replication {
         let parts = self.host.parts();
         let mut others = Vec::from_iter(self.host.own_nodes().into_iter().map(|(node, _)| node));
         others.retain(|node| node != parts.node.as_str());
-        let goes_on = parts.config.cluster.goes_on;
+        let goes_on = parts
+            .frontend
+            .status
+            .borrow()
+            .asked(&parts.config.cluster)
+            .goes_on;
         Rules {
             goes_on,
             others: Some(others).filter(|it| !it.is_empty()),

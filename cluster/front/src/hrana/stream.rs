@@ -217,6 +217,11 @@ impl Stream {
         self.session.set_rights(rights);
     }
 
+    /// See [`Session::set_inspecting`].
+    pub(crate) fn set_inspecting(&mut self, inspects: bool) {
+        self.session.set_inspecting(inspects);
+    }
+
     /// See [`Session::set_freshness`].
     pub(crate) fn set_freshness(&mut self, level: Freshness) {
         self.session.set_freshness(level);

@@ -7,8 +7,8 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tidegate_engine::ErrorCode;
 use tidegate_engine::protocol::Members;
-use tidegate_engine::{Freshness, Params, Role, Seq};
-use tidegate_node::config::{ClusterConfig, Mode, Transactions};
+use tidegate_engine::{Lease, Params, Role, Seq};
+use tidegate_node::config::Transactions;
 use tidegate_node::mounted::EngineSlot;
 use tidegate_node::status::StatusReceiver;
 use tidegate_proto::peer::v1::SessionKill;
@@ -21,6 +21,7 @@ use tidegate_replica::wire::{Call, Terms};
 use tokio_util::sync::CancellationToken;
 use tonic::transport::Channel;
 
+use super::currency::Currency;
 use super::handover::Gap;
 use super::not_ready;
 use super::samples::Samples;
@@ -72,8 +73,7 @@ pub struct Forwarder {
     pub(super) limits: ForwardLimits,
     /// What the sessions begin with.
     pub(crate) transactions: Transactions,
-    /// The strictest level that the cluster can give whenever it accepts writes.
-    pub(super) newest: Freshness,
+    pub currency: Currency,
     /// This node stops, and applies nothing more.
     pub(super) stopping: CancellationToken,
     pub(super) gap: Mutex<Option<Gap>>,
@@ -103,12 +103,16 @@ impl Forwarder {
         Self {
             primary,
             node,
+            currency: Currency {
+                lease: Lease::unlimited(),
+                is_awaited: false,
+                node: status.clone(),
+            },
             status,
             engine,
             settings,
             limits,
             transactions: Transactions::default(),
-            newest: Freshness::WithinMs(0),
             stopping,
             client: tokio::sync::Mutex::default(),
             idle: Mutex::default(),
@@ -129,13 +133,10 @@ impl Forwarder {
         }
     }
 
-    /// The same for a node of this cluster.
+    /// Has the sessions read this node's copy only while it is current.
     #[must_use]
-    pub fn in_cluster(mut self, cluster: &ClusterConfig) -> Self {
-        if cluster.mode == Mode::Managed && cluster.ack > 0 && !cluster.goes_on {
-            self.newest = Freshness::Linearizable;
-        }
-        self
+    pub fn with_currency(self, currency: Currency) -> Self {
+        Self { currency, ..self }
     }
 
     /// Returns whether a client of this node has a transaction at the primary, which a closing here would end.

@@ -2,6 +2,8 @@
 //!
 //! It may if it holds a position that the primary named in answer to a question no older than the bound. Ages count from
 //! the question, on the replica's own clock. Any other read runs on the primary, whose engine checks that it still leads.
+//!
+//! A read on a replica that has a [`Doubt`] about its copy is treated like one that asks for the age `0ms`.
 
 use std::time::{Duration, Instant};
 
@@ -9,8 +11,8 @@ use tidegate_engine::ErrorCode;
 use tidegate_engine::Freshness;
 use tidegate_engine::statement_gate::{BeginKind, Kind};
 
-use super::Session;
 use super::samples::Sample;
+use super::{Doubt, Session};
 use crate::error::WireError;
 
 /// A read waits this long for its node to catch up, and then goes to the primary.
@@ -23,6 +25,12 @@ pub(super) struct Wish {
     pub(super) given: Freshness,
     /// By a Hrana stream's PRAGMA.
     pub(super) own: Freshness,
+    /// See [`Session::set_inspecting`].
+    inspects: bool,
+    /// The replica had this when the running statement or the open transaction began.
+    doubt: Option<Doubt>,
+    /// The running statement only reads.
+    is_read: bool,
     /// When the open transaction began.
     at_begin: Freshness,
     /// This replica's copy is fresh enough for the running statement, or for the open transaction.
@@ -32,8 +40,27 @@ pub(super) struct Wish {
 }
 
 impl Wish {
-    pub(super) fn level(&self) -> Freshness {
+    /// Returns the level that the client has named.
+    pub(super) fn named(&self) -> Freshness {
         self.given.min(self.own)
+    }
+
+    /// Returns the level that is in force.
+    pub(super) fn level(&self) -> Freshness {
+        self.named().min(match self.doubt {
+            Some(_) => Freshness::WithinMs(0),
+            None => Freshness::Any,
+        })
+    }
+
+    /// Tells the client of a read that has found no primary why this node has not answered by itself.
+    pub(super) fn explain(&self, mut error: WireError) -> WireError {
+        if let Some(doubt) = self.doubt.filter(|_| self.is_read)
+            && error.code == ErrorCode::NotReady
+        {
+            error.message = format!("{}. {}", error.message, doubt.advice());
+        }
+        error
     }
 
     /// What is left for the primary's engine to ensure.
@@ -51,7 +78,8 @@ impl Wish {
     }
 
     /// Before each statement outside a transaction, which may begin one.
-    fn renew(&mut self) {
+    fn renew(&mut self, doubt: Option<Doubt>) {
+        self.doubt = doubt;
         (self.at_begin, self.is_met_here) = (self.level(), false);
     }
 }
@@ -60,6 +88,11 @@ impl Session {
     /// From now on its reads are at least this fresh, or fail.
     pub fn set_freshness(&mut self, level: Freshness) {
         self.wish.given = level;
+    }
+
+    /// Has reads that name no level show this node's own rows, whatever speaks against them.
+    pub(crate) fn set_inspecting(&mut self, inspects: bool) {
+        self.wish.inspects = inspects;
     }
 
     /// A session that comes from another node must read what it wrote there. Its reads therefore run on the primary until
@@ -83,10 +116,14 @@ impl Session {
 
     /// Before a statement is placed. `None` stands for a script, whose reads all run on the primary.
     pub(super) async fn settle_freshness(&mut self, sql: Option<&str>) -> Result<(), WireError> {
-        let (level, is_outside) = (self.wish.level(), self.is_autocommit());
+        let is_outside = self.is_autocommit();
         if is_outside {
-            self.wish.renew();
+            let doubt = (self.forwarder.as_ref()).and_then(|way| way.doubt(self.wish.named()));
+            let inspects = self.wish.inspects && self.wish.named().is_any();
+            self.wish.renew(doubt.filter(|_| !inspects));
         }
+        let level = self.wish.level();
+        self.wish.is_read = false;
         if let Some(sql) = sql.filter(|_| !level.is_any()) {
             match (
                 self.local.classify(sql).map(|kind| self.as_run(kind)),
@@ -104,6 +141,7 @@ impl Session {
                     Ok(Kind::Read | Kind::Begin(BeginKind::ReadOnly)) | Err(_),
                     Freshness::WithinMs(ms),
                 ) if is_outside => {
+                    self.wish.is_read = true;
                     self.wish.is_met_here =
                         Box::pin(self.catch_up(Duration::from_millis(ms.into()))).await?;
                 }
@@ -118,7 +156,8 @@ impl Session {
 
     /// True on a replica that holds every write which was acknowledged longer ago than `bound`.
     async fn catch_up(&mut self, bound: Duration) -> Result<bool, WireError> {
-        let way = self.forwarder.clone();
+        let is_unfit = matches!(self.wish.doubt, Some(Doubt::Unfit(_)));
+        let way = self.forwarder.clone().filter(|_| !is_unfit);
         let Some(way) =
             way.filter(|way| way.is_needed() && !way.engine.is_behind() && !self.holds_locks())
         else {

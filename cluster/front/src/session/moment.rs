@@ -25,7 +25,7 @@ impl Moment<'_> {
     /// Outside a transaction, asks for the strictest level that the cluster can give whenever it accepts writes.
     pub fn ask_for_newest(&mut self) {
         if let Some(way) = self.forwarder.as_ref().filter(|_| self.is_autocommit()) {
-            self.wish.given = self.wish.given.min(way.newest);
+            self.wish.given = self.wish.given.min(way.newest());
         }
     }
 }

@@ -27,9 +27,15 @@ impl Session {
     }
 
     /// An error if the schema has changed behind `read_at` at the primary, and a statement would run there. It
-    /// takes no lock, and asks nobody on the primary itself. Also an error if that schema is not fresh enough for a read.
-    pub async fn confirm_schema(&mut self, read_at: u64, writes: bool) -> Result<(), WireError> {
-        if !writes && !self.wish.level().is_any() {
+    /// takes no lock, and asks nobody on the primary itself. Also an error if that schema is too old for a read that
+    /// `must_be_fresh`.
+    pub async fn confirm_schema(
+        &mut self,
+        read_at: u64,
+        writes: bool,
+        must_be_fresh: bool,
+    ) -> Result<(), WireError> {
+        if !writes && must_be_fresh {
             let probe = self.execute_for_schema(
                 PROBE,
                 StatementOptions::NONE,

@@ -9,6 +9,10 @@ use tidegate_node::config::Transactions;
 use super::Session;
 use super::switches::Switches;
 
+/// The batons that clients hold have this word where no level was named. A client's own `any` has a space behind it, which
+/// every node ignores when it reads a level.
+const UNNAMED: &str = "any";
+
 /// Everything that a client can set on a stream.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Settings {
@@ -35,7 +39,10 @@ impl Settings {
             begin_immediate,
             is_concurrent,
             switches: Switches(switches.try_into().ok()?),
-            freshness: freshness.parse().ok()?,
+            freshness: match freshness.eq_ignore_ascii_case(UNNAMED) {
+                true => Freshness::Auto,
+                false => freshness.parse().ok()?,
+            },
         })
     }
 
@@ -50,9 +57,14 @@ impl fmt::Display for Settings {
         for flag in flags.into_iter().chain(self.switches.0) {
             write!(f, "{}", u8::from(flag))?;
         }
+        let level = match self.freshness {
+            Freshness::Auto => UNNAMED.to_owned(),
+            Freshness::Any => format!("{UNNAMED} "),
+            level => level.to_string(),
+        };
         match self.drops_cascade {
-            true => write!(f, "-{}", self.freshness.to_string().to_uppercase()),
-            false => write!(f, "-{}", self.freshness),
+            true => write!(f, "-{}", level.to_uppercase()),
+            false => write!(f, "-{level}"),
         }
     }
 }

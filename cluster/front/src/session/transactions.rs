@@ -71,7 +71,7 @@ impl Session {
         let sql = without_byte_order_mark(sql);
         match value_of(sql, FRESHNESS) {
             None => self.fixed_text_for(sql).map(Cow::Borrowed),
-            Some("") => Ok(format!("SELECT '{}' AS {FRESHNESS}", self.wish.level()).into()),
+            Some("") => Ok(format!("SELECT '{}' AS {FRESHNESS}", self.wish.named()).into()),
             Some(value) => {
                 self.wish.own = value
                     .parse()

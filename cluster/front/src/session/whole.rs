@@ -42,7 +42,7 @@ impl Session {
     fn may_be_whole(&mut self, steps: &[Step]) -> bool {
         self.is_autocommit()
             && self.key.is_none()
-            && self.wish.level().is_any()
+            && self.wish.named().is_any()
             && !self.holds_locks()
             && self.require_database().is_ok()
             && self

@@ -76,6 +76,8 @@ pub struct Session {
     /// The client has named ONLY_FULL_GROUP_BY in a SET. As a part of the default it is not enforced: applications
     /// that were written for MariaDB or for earlier releases do not expect it.
     enforces_grouping: bool,
+    /// When the running statement began, this node's definitions may have been older than its reads may be.
+    reads_fresh: bool,
     /// The client has ended its transaction with RELEASE.
     is_released: bool,
     /// The time at which `sql.statement_timeout` ends its running programs.
@@ -96,6 +98,7 @@ impl Session {
     fn with_activity(server: Arc<MysqlServer>, client: Client, activity: Activity) -> Self {
         Self {
             activity,
+            reads_fresh: false,
             variables: Variables::new(&server.variables()),
             defaults: Defaults::default(),
             user_variables: UserVariables::new(server.front.bodies.retained()),
@@ -258,6 +261,18 @@ impl Session {
             .scope
             .freshness()
             .min(own.unwrap_or_default())
+    }
+
+    /// Decides [`Self::reads_fresh`] for a statement, before it looks at any definition.
+    pub(crate) fn settle_freshness(&mut self) {
+        let (level, way) = (self.freshness(), &self.server.front.forwarder);
+        self.reads_fresh =
+            !level.is_any() || way.as_ref().is_some_and(|it| it.doubt(level).is_some());
+    }
+
+    /// Returns whether the primary must confirm the definitions by which the running statement reads.
+    pub(crate) fn reads_fresh(&self) -> bool {
+        self.reads_fresh
     }
 
     pub(crate) fn refusal(&self, error: &tidegate_front::error::WireError) -> MysqlError {

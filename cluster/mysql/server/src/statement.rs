@@ -139,6 +139,9 @@ impl<'s> Execution<'s> {
         W: for<'a> FnOnce(&'a mut Execution<'s>) -> Boxed<'a, T>,
     {
         let is_outermost = self.environment.within().is_none();
+        if is_outermost {
+            self.session.settle_freshness();
+        }
         let has_span = needs_span && is_outermost;
         let of_caller = self.transaction.replace_waiting(self.waiting);
         if has_span {

@@ -256,7 +256,7 @@ impl Variables {
     }
 
     fn read_usual(&mut self) {
-        self.has_freshness = self.system(FRESHNESS) != Some("any");
+        self.has_freshness = self.system(FRESHNESS) != Some("auto");
         let text = |name| self.system(name).unwrap_or_default();
         let seconds: f64 = text("timestamp").parse().unwrap_or_default();
         let select_time = text("max_execution_time")

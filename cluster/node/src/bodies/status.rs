@@ -212,6 +212,8 @@ pub struct Control {
     pub epoch: u64,
     pub members: Vec<MemberStatus>,
     pub lease_remaining_seconds: Option<f64>,
+    /// The writes of this epoch wait for so many replicas.
+    pub ack: u64,
     pub waits_for_only: Option<u64>,
     #[serde(flatten)]
     pub probed: Option<ProbedControl>,

@@ -130,10 +130,10 @@ pub struct ClusterConfig {
     pub primary: Option<String>,
     /// Name and address of each other node.
     pub peers: Vec<(String, String)>,
-    /// Replicas that must hold a commit before it is answered.
-    pub ack: u64,
-    /// In managed mode: with fewer there, writes wait for those.
-    pub goes_on: bool,
+    /// So many replicas must hold a commit before it is answered. `None` leaves it to the cluster's shape.
+    pub ack: Option<u64>,
+    /// With fewer replicas, the writes of a managed cluster wait for those. `None` leaves it to the cluster's shape.
+    pub goes_on: Option<bool>,
     /// Longest wait for them.
     pub ack_timeout: Duration,
     /// Age at which a proof is renewed.
@@ -150,6 +150,18 @@ pub struct ClusterConfig {
     pub switch_back_after: Option<Duration>,
     /// Replicas sync a commit while the primary does.
     pub overlap_syncs: bool,
+}
+
+impl ClusterConfig {
+    /// Returns the number of replicas that a write needs at least. The members of a managed cluster may agree on more.
+    pub fn ack_least(&self) -> u64 {
+        self.ack.unwrap_or((self.mode == Mode::Managed).into())
+    }
+
+    /// Returns whether the writes of a static cluster wait for the replicas that are attached, and for no others.
+    pub fn awaits_attached(&self) -> bool {
+        self.mode == Mode::Static && self.ack.is_none()
+    }
 }
 
 /// Where to listen.
@@ -377,8 +389,11 @@ fn cluster(read: &mut Reader<'_>, node: &str) -> ClusterConfig {
         lease: read.duration("cluster.lease"),
         primary: read.primary(),
         peers,
-        ack: read.count("cluster.ack"),
-        goes_on: read.text("cluster.ack_when_alone") == "go_on",
+        ack: read.count_or_auto("cluster.ack"),
+        goes_on: match read.text("cluster.ack_when_alone").as_str() {
+            "auto" => None,
+            word => Some(word == "go_on"),
+        },
         ack_timeout: read.duration("cluster.ack_timeout"),
         proof_renewal: read.duration("cluster.proof_renewal"),
         log_keep_rows: read.size("cluster.log_keep_rows") as u64,
@@ -604,7 +619,7 @@ mod tests {
     #[test]
     fn an_ack_without_time_to_wait_for_it_is_refused() {
         let config = resolve("[cluster]\nack = 1").expect("taken");
-        assert_eq!(config.cluster.ack, 1);
+        assert_eq!(config.cluster.ack, Some(1));
         let problems = resolve("[cluster]\nack = 1\nack_timeout = \"0s\"").expect_err("no time");
         assert!(
             problems.to_string().contains("cluster.ack_timeout"),

@@ -134,6 +134,7 @@ fn control(it: &ControlStatus) -> Control {
         epoch: it.epoch,
         members: it.members.clone(),
         lease_remaining_seconds: it.lease_left(Instant::now()).map(seconds),
+        ack: it.ack,
         waits_for_only: it.waits_for_only,
         probed: None,
     }

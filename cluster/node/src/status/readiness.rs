@@ -504,7 +504,8 @@ fn log_retention(status: &NodeStatus, bounds: &Bounds, now: Instant) -> Outcome 
 /// On a primary that goes on although replicas are away.
 fn copies(status: &NodeStatus) -> Outcome {
     let counted = status.control.as_ref().and_then(|c| c.waits_for_only);
-    let Some(others) = counted else {
+    let is_alone = status.goes_on_alone && status.role == Role::Primary;
+    let Some(others) = counted.or(is_alone.then_some(0)) else {
         return ok("writes wait for as many replicas as cluster.ack requires");
     };
     let slots = status.replicas.iter().filter_map(|replica| replica.slot);
@@ -520,7 +521,7 @@ fn copies(status: &NodeStatus) -> Outcome {
         _ => format!("only {} disks hold", others + 1),
     };
     Err(format!(
-        "{who} {what}, and writes continue (cluster.ack_when_alone): bring the missing replica back"
+        "{who} {what}, and writes continue (cluster.ack, cluster.ack_when_alone): bring the missing replica back"
     ))
 }
 

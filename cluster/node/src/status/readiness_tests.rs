@@ -89,6 +89,8 @@ fn a_member_that_came_back_empty_is_ready_when_its_former_self_has_gone() {
             members,
             lease: None,
             waits_for_only: None,
+            asked: Default::default(),
+            ack: 0,
         });
         failing(&status, Instant::now())
     };

@@ -367,8 +367,9 @@ pub async fn watch_follower(
     }
 }
 
-/// Keeps a primary's view of its followers.
+/// Keeps a primary's view of its followers. One that `has_peers` should have a replica, even if none has attached yet.
 pub async fn watch_followers(
+    has_peers: bool,
     followers: Arc<Followers>,
     slot: EngineSlot,
     status: StatusSender,
@@ -394,7 +395,12 @@ pub async fn watch_followers(
                 replica.reason = Reason::Apply;
             }
         }
-        status.send_modify(|status| status.replicas = replicas);
+        let goes_on_alone = (has_peers || !replicas.is_empty())
+            && slot.get().is_some_and(|it| it.options().awaits_attached)
+            && !followers.awaits_any();
+        status.send_modify(|status| {
+            (status.replicas, status.goes_on_alone) = (replicas, goes_on_alone);
+        });
         tokio::select! {
             _ = register.changed() => {}
             // Nothing is heard of a replica that is away, but its lag grows.

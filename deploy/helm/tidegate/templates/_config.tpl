@@ -6,7 +6,7 @@
 {{- range until (int (min 3 $values.replicas)) }}
   {{- $peers = append $peers (printf "%s-%d=http://%s-%d.%s:9070" $shard.name . $shard.name . $shard.peers) }}
 {{- end }}
-{{- $cluster := dict "mode" "managed" "ack" 1 "ack_when_alone" "go_on" "peers" $peers }}
+{{- $cluster := dict "mode" "managed" "peers" $peers }}
 {{- if eq (int $values.replicas) 2 }}
   {{- $cluster = dict "role" "ordinal" "peers" $peers }}
 {{- end }}

@@ -2,7 +2,7 @@
 {{- $name := include "tidegate.name" . }}
 {{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- $isPair := eq (int .Values.replicas) 2 }}
-{{- $ack := int (dig "cluster" "ack" 1 .Values.config) }}
+{{- $ack := dig "cluster" "ack" "auto" .Values.config | toString | replace "auto" "1" | int }}
 {{- if not (regexMatch "^[a-z]([a-z0-9-]{0,34}[a-z0-9])?$" $name) }}
   {{- fail "set `name` to at most 36 lower-case letters, digits and hyphens that begin with a letter" }}
 {{- end }}

@@ -14,7 +14,11 @@ use crate::client::{Client, as_integer};
 use crate::rng::Rng;
 
 /// Each level, and its bound in milliseconds.
-const LEVELS: [(&str, u64); 5] = [
+const LEVELS: [(&str, u64); 9] = [
+    ("auto", 0),
+    ("auto", 0),
+    ("auto", 0),
+    ("auto", 0),
     ("linearizable", 0),
     ("linearizable", 0),
     ("0ms", 0),
@@ -62,6 +66,7 @@ impl Readers {
         let this = self.clone();
         tokio::spawn(async move {
             sleep(Duration::from_millis(bound_ms)).await;
+            let node = client.clone();
             let (at, sql) = (
                 this.began.elapsed(),
                 format!("SELECT count(*) FROM {} WHERE id = {key}", this.table),
@@ -83,6 +88,9 @@ impl Readers {
                 }
             };
             if let Ok(Ok(is_found)) = found {
+                if !is_found && level == "auto" && !promises_current_reads(&node, &via).await {
+                    return;
+                }
                 let mut notes = this.notes();
                 *notes.answered.entry(level).or_default() += 1;
                 notes.misses.extend((!is_found).then_some(Miss {
@@ -159,4 +167,16 @@ impl Readers {
     fn notes(&self) -> MutexGuard<'_, Notes> {
         self.notes.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+/// Returns false only if the node says that it is no voter of a managed cluster whose writes wait for replicas.
+async fn promises_current_reads(client: &Client, node: &str) -> bool {
+    let Ok(status) = client.health_json("/status?setup").await else {
+        return true;
+    };
+    let mut members = status["control"]["members"]
+        .as_array()
+        .into_iter()
+        .flatten();
+    status["setup"]["ack"] != 0 && members.any(|it| it["node"] == node && it["votes"] == true)
 }

@@ -48,7 +48,9 @@ pub(super) struct Shape {
     pub is_secure: bool,
     /// Disks damage files.
     pub has_damage: bool,
-    /// Nodes of the release under test have `--overlap-syncs`.
+    /// Nodes of the release under test have no option of safety. Their defaults give at least `ack`.
+    pub has_defaults: bool,
+    /// Nodes of the release under test have `--overlap-syncs`, and their disks may lose power.
     pub overlaps: bool,
     /// Nodes run in cgroups, behind this program.
     pub proxy: Option<&'static str>,
@@ -84,8 +86,15 @@ impl Shape {
             is_chosen && is_full && shape.is_managed() && shape.ack > 0 && can_overlap(&binary()?)?;
         ensure!(overlaps || !is_needed, "outages need --overlap-syncs");
         let shape = shape.with_options(seed, offer);
+        // A static pair that goes on alone promises no more than `ack = 0` does.
+        let by_default = if shape.is_managed() {
+            shape.nodes as u64 / 2
+        } else {
+            0
+        };
         Ok(Self {
             overlaps,
+            has_defaults: shape.ack == by_default && Rng::new(seed.rotate_left(48)).percent(85),
             proxy: shape.choose_proxy(plan),
             has_witness: shape.has_witness || leg.is_some_and(|it| it.has_witness),
             has_damage: shape.has_damage || leg.is_some_and(|it| it.has_damage),
@@ -131,7 +140,8 @@ impl Shape {
         let nodes = [1, 1, 1, 2, 2, 3, 3, 3, 3, 3, 3, 5][rng.below(12) as usize];
         let ack = match nodes {
             1 => 0,
-            5 => 1 + rng.below(2),
+            5 => 1 + u64::from(rng.percent(75)),
+            2 => u64::from(rng.percent(40)),
             _ => u64::from(rng.percent(80)),
         };
         Self {
@@ -148,6 +158,7 @@ impl Shape {
             syncs: false,
             is_secure: false,
             has_damage: false,
+            has_defaults: false,
             overlaps: false,
             proxy: None,
             dense: None,
@@ -221,7 +232,6 @@ impl Shape {
             (self.compacts, "--compaction-free-min=4KiB"),
             (self.is_managed(), "--mode=managed"),
             (is_dense || self.has_damage, "--checkpoint-bytes=160KiB"),
-            (self.has_witness, "--ack-when-alone=go_on"),
             (restores, "--backup-restore-if-empty"),
             (self.has_archive, "--backup-every=1s"),
             (
@@ -232,6 +242,23 @@ impl Shape {
         ];
         let chosen = all.into_iter().filter(|(is_on, _)| *is_on);
         chosen.flat_map(|(_, flags)| flags.split(' ')).collect()
+    }
+
+    /// Returns the flags that say what a write waits for. An earlier release needs them to keep the checker's promises.
+    pub fn safety_flags(self, is_earlier_release: bool) -> Vec<String> {
+        if self.has_defaults && !is_earlier_release {
+            return Vec::new();
+        }
+        let overlaps = self.overlaps && !is_earlier_release;
+        let mut flags = vec![
+            format!("--ack={}", self.ack),
+            format!("--overlap-syncs={overlaps}"),
+        ];
+        flags.extend(
+            self.has_witness
+                .then(|| "--ack-when-alone=go_on".to_owned()),
+        );
+        flags
     }
 
     /// The lease in seconds, or zero for the daemon's own. A busy machine needs a longer one.
@@ -289,6 +316,9 @@ impl fmt::Display for Shape {
             (2, _) => write!(f, "static pair, ack {}", self.ack)?,
             (_, true) => write!(f, "two nodes and a witness, ack {}", self.ack)?,
             (nodes, false) => write!(f, "{nodes} members, ack {}", self.ack)?,
+        }
+        if self.has_defaults {
+            write!(f, ", default settings")?;
         }
         if self.is_concurrent {
             write!(f, ", concurrent")?;

@@ -314,13 +314,8 @@ impl Site {
 
     fn settings(&self, name: &str) -> Result<Vec<String>> {
         let shape = self.shape;
-        let mut settings = vec![
-            format!("--ack={}", shape.ack),
-            "--log-format=text".to_owned(),
-        ];
-        if shape.overlaps && self.machines[name].options.program.is_none() {
-            settings.push("--overlap-syncs".to_owned());
-        }
+        let mut settings = shape.safety_flags(self.machines[name].options.program.is_some());
+        settings.push("--log-format=text".to_owned());
         if shape.lease() > 0 {
             settings.push(format!("--lease={}s", shape.lease()));
         }

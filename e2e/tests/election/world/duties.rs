@@ -298,7 +298,7 @@ impl World {
         let now = self.clock(member);
         let m = &mut self.members[member];
         let run = m.run.as_mut().expect("it leads");
-        let company = self.asked.company(&m.state, replicas, led_for);
+        let company = m.state.company(self.asked, replicas, led_for);
         let Some(members) = company.filter(|_| now >= run.next_count) else {
             return;
         };

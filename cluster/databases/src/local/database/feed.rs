@@ -43,7 +43,7 @@ impl Database {
             status: self.status.subscribe(),
             followers: self.followers.clone(),
             settings: parts.settings,
-            ack: to_usize(parts.config.cluster.ack),
+            ack: to_usize(parts.config.cluster.ack_least()),
             subscribers_max: parts.config.changes.subscribers_max,
             tasks: tasks.clone(),
         }

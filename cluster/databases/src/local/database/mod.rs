@@ -142,8 +142,11 @@ impl Database {
                 parts.settings,
                 limits,
                 node.stopping.clone(),
-            )
-            .in_cluster(&parts.config.cluster);
+            );
+            let forwarder = match &node.forwarder {
+                Some(of_default) => forwarder.with_currency(of_default.currency.clone()),
+                None => forwarder,
+            };
             let frontend = Frontend {
                 engine,
                 forwarder: Some(Arc::new(forwarder.with_transactions(node.transactions()))),
@@ -367,8 +370,7 @@ impl Database {
             .as_ref()
             .is_some_and(|it| it.state.borrow().is_attached());
         let ledger = self.host.ledger();
-        let is_unverified = ledger.checks.verified(self.id).is_none();
-        if ledger.faults.contains_key(&self.id) || is_unverified && ledger.own.abstains(self.id) {
+        if ledger.faults.contains_key(&self.id) || ledger.checks.verified(self.id).is_none() {
             return true;
         }
         let lags = ledger
@@ -376,7 +378,7 @@ impl Database {
             .behind
             .since(self.id)
             .is_some_and(|since| !is_attached || since.elapsed() > LagBounds::default().leave);
-        ledger.upstream.url.is_some() && (lags || is_unverified)
+        ledger.upstream.url.is_some() && lags
     }
 }
 
@@ -414,5 +416,9 @@ impl OnDemand for Opener {
         self.0
             .upgrade()
             .is_some_and(|database| database.is_behind())
+    }
+
+    fn abstains(&self) -> bool {
+        (self.0.upgrade()).is_some_and(|it| it.host.ledger().own.abstains(it.id))
     }
 }

@@ -428,6 +428,9 @@ impl Database {
             (entry.mark, entry.is_active, entry.is_building) = (Some(head), is_active, !open.serves)
         });
         let (mut positions, mut is_held) = (Vec::new(), false);
+        let awaits_set =
+            open.engine.options().awaits_attached && ledger.replicas.awaited.all().next().is_some();
+        let mut bound = awaits_set.then_some(Seq::ZERO);
         if ledger.replicas.epoch == leading.epoch {
             for (node, stream) in register
                 .borrow()
@@ -452,6 +455,7 @@ impl Database {
                 .filter(|_| is_settled && ledger.own.get(id).head().is_some())
             {
                 positions = vec![Seq::new(held); ledger.replicas.available(id, now)];
+                bound = bound.map(|_| Seq::new(held));
                 is_held =
                     held >= head.seq && positions.len() == ledger.replicas.awaited.members.len();
                 if (1..=positions.len()).contains(&leading.ack) && open.serves && held > open.listed
@@ -464,7 +468,7 @@ impl Database {
             }
         }
         drop(guard);
-        open.engine.note_replicas(positions);
+        open.engine.note_replicas_within(positions, bound);
         // A replica that is short of memory may have closed its copy meanwhile.
         if is_news || ends_pause && register.borrow().values().any(|it| !it.is_attached()) {
             self.host.news().raise();

@@ -526,7 +526,7 @@ impl Router<'_> {
             .filter(|it| it.shard().is_none())
             .cloned()
         {
-            match self.session.freshness().is_any() {
+            match !self.session.reads_fresh() {
                 true => drop(tokio::time::timeout(REFRESH_MAX, databases.refresh()).await),
                 false => databases
                     .refresh()

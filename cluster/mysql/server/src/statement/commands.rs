@@ -28,7 +28,7 @@ impl Execution<'_> {
             let mut definitions = Box::pin(self.transaction.local_schema(self.session))
                 .await?
                 .definitions;
-            if !self.session.freshness().is_any() {
+            if self.session.reads_fresh() {
                 definitions = Box::pin(self.transaction.definitions_seen(self.session)).await?;
             }
             self.session.note_database_charset(&definitions);

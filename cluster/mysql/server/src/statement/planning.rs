@@ -160,7 +160,7 @@ impl Execution<'_> {
         }
         // A fresh read must not wait for a replica that lags.
         let is_fresh = verb == Verb::Reads
-            && !self.session.freshness().is_any()
+            && self.session.reads_fresh()
             && Uses::of_shape(shape).locking.is_none();
         if self.transaction.is_in_concurrent_transaction() && verb != Verb::Defines && !is_fresh {
             return self.planned_when_current(shape, given).await;

@@ -91,7 +91,7 @@ impl Transaction {
         values: Vec<Value>,
         request: Request<'_>,
     ) -> Result<ResultSet, MysqlError> {
-        if session.freshness() < snapshot.level {
+        if session.freshness() < snapshot.level.min(tidegate_engine::Freshness::Any) {
             return Err(MysqlError::unsupported(
                 "a stricter tidegate_freshness than that of the FLUSH TABLES WITH READ LOCK whose snapshot is shared",
             ));

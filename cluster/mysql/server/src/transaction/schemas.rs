@@ -103,7 +103,7 @@ impl Transaction {
         plan: &Plan,
     ) -> Result<(), MysqlError> {
         let level = session.freshness();
-        let is_fresh_read = !level.is_any() && Verb::of(shape) == Verb::Reads;
+        let is_fresh_read = session.reads_fresh() && Verb::of(shape) == Verb::Reads;
         // Its transaction may take a snapshot on this node, which catches up first, perhaps with a change of the schema.
         let may_catch_up = is_fresh_read
             && level != Freshness::Linearizable
@@ -124,7 +124,11 @@ impl Transaction {
         let verb = Verb::of(shape);
         let writes = self.runs_on_primary(session, verb)
             && !matches!(plan, Plan::Rows { .. } | Plan::Run(_));
-        let Err(error) = self.rows(session)?.confirm_schema(read_at, writes).await else {
+        let rows = self.rows(session)?;
+        let Err(error) = rows
+            .confirm_schema(read_at, writes, session.reads_fresh())
+            .await
+        else {
             return Ok(());
         };
         let refusal = session.refusal(&error);

@@ -14,7 +14,7 @@ impl Config {
         self.check_listeners(read);
         self.check_tls(read);
         self.check_mode(read);
-        if self.cluster.ack > 0 && self.cluster.ack_timeout.is_zero() {
+        if self.cluster.ack != Some(0) && self.cluster.ack_timeout.is_zero() {
             read.problem(
                 "cluster.ack_timeout",
                 "must be above 0: without time to wait, the outcome of every write would be indeterminate",
@@ -54,15 +54,21 @@ impl Config {
         }
     }
 
+    /// Returns whether replicas may sync a commit while the primary does.
+    pub fn may_overlap_syncs(&self) -> bool {
+        self.cluster.mode == Mode::Managed
+            && self.cluster.ack != Some(0)
+            && self.sql.synchronous == Synchronous::Full
+    }
+
+    /// Only an operator who has asked for overlapping syncs is told that the node cannot have them.
     fn check_overlap(&self, read: &mut Reader<'_>) {
-        let cluster = &self.cluster;
-        let may_overlap = cluster.mode == Mode::Managed
-            && cluster.ack > 0
-            && self.sql.synchronous == Synchronous::Full;
-        if cluster.overlap_syncs && !may_overlap {
+        let is_asked_for =
+            self.cluster.overlap_syncs && read.low.get("cluster.overlap_syncs").is_some();
+        if is_asked_for && !self.may_overlap_syncs() {
             read.problem(
                 "cluster.overlap_syncs",
-                "needs cluster.mode = \"managed\", cluster.ack of 1 or more, and sql.synchronous = \"full\"",
+                "needs cluster.mode = \"managed\", cluster.ack other than 0, and sql.synchronous = \"full\"",
             );
         }
     }
@@ -167,11 +173,11 @@ impl Config {
             if is_managed_role {
                 read.problem("cluster.role", "requires cluster.mode = \"managed\"");
             }
-            if self.cluster.goes_on {
+            if self.cluster.goes_on == Some(true) && self.cluster.ack.is_some() {
                 read.problem(
                     "cluster.ack_when_alone",
-                    "`go_on` needs cluster.mode = \"managed\": two nodes cannot tell a failed replica from a \
-                     network partition. Use `wait`, or `ack = 0`",
+                    "`go_on` beside a number in cluster.ack needs cluster.mode = \"managed\". With `ack = \"auto\"` \
+                     a static primary goes on without its replicas",
                 );
             }
             return;

@@ -53,6 +53,14 @@ impl Reader<'_> {
         })
     }
 
+    /// Returns a count, which may be zero, or `None` for `auto`.
+    pub(super) fn count_or_auto(&mut self, path: &'static str) -> Option<u64> {
+        self.parse(path, |text| match text {
+            "auto" => Ok(None),
+            text => units::bytes(text).map(Some),
+        })
+    }
+
     /// A positive number, or `None` for `auto`.
     pub(super) fn auto(&mut self, path: &'static str) -> Option<u64> {
         self.parse(path, |text| match text {

@@ -88,20 +88,22 @@ pub const KEYS: &[Key] = &[
     cluster(
         "cluster.ack",
         "ack",
-        Kind::Count,
-        "0",
-        "Synchronous replication: number of replicas that must hold a commit before it is acknowledged, as durably \
-         as their own `sql.synchronous` makes it. With fewer attached, a write is refused before it runs \
-         (`TIDEGATE_NOT_ENOUGH_REPLICAS`). The primary's setting applies.",
+        Kind::AutoCount,
+        "\"auto\"",
+        "Number of replicas that must hold a commit before it is acknowledged, as durably as their own \
+         `sql.synchronous` makes it. With fewer attached, a write is refused before it runs \
+         (`TIDEGATE_NOT_ENOUGH_REPLICAS`). Auto: a majority of three or more data members holds each write; in any \
+         other cluster a write waits for the replicas that are attached. The primary's setting applies.",
     ),
     cluster(
         "cluster.ack_when_alone",
         "ack-when-alone",
-        Kind::Choice(&["wait", "go_on"]),
-        "\"wait\"",
+        Kind::Choice(&["auto", "go_on", "wait"]),
+        "\"auto\"",
         "What a managed cluster does when fewer replicas are available than `ack` requires. `wait`: refuse writes \
          until a replica is back. `go_on`: after two seconds remove the missing replica from the in-sync set and \
-         wait only for the others; writes acknowledged meanwhile may be on one disk only.",
+         wait only for the others; writes acknowledged meanwhile may be on one disk only. Auto: `go_on` if `ack` is \
+         `auto` and fewer than three members hold data, and otherwise `wait`.",
     ),
     cluster(
         "cluster.lease",
@@ -132,9 +134,9 @@ pub const KEYS: &[Key] = &[
         "cluster.overlap_syncs",
         "overlap-syncs",
         Kind::Flag,
-        "false",
+        "true",
         "Replicas sync a small commit while the primary does, which saves each write the time of one sync. It takes effect \
-         between nodes that both have it, and needs managed mode, `ack` of 1 or more, and `sql.synchronous` of `full`.",
+         between nodes that both have it, in managed mode, unless `ack` is 0 or `sql.synchronous` is not `full`.",
     ),
     node(
         "cluster.ack_timeout",
@@ -234,7 +236,7 @@ pub const KEYS: &[Key] = &[
         Kind::Choice(&["full", "normal"]),
         "\"full\"",
         "Durability of commits. `full`: a commit is acknowledged after its fsync. `normal`: fsync at checkpoints \
-         only; a machine crash may lose acknowledged commits, so use it with `ack` of 1 or more.",
+         only; a machine crash may lose acknowledged commits, so use it only with replicas that writes wait for.",
     ),
     cluster(
         "sql.sql_bytes_max",
