@@ -19,24 +19,20 @@ impl Host {
         Ok(url.ok_or_else(|| not_ready("no primary is known to this node at the moment"))?)
     }
 
-    /// The names and peer addresses of the other nodes.
+    /// Returns the names and peer addresses of the other nodes. In a static cluster these are all listed peers, even one
+    /// whose name the status does not know yet, because it may hold copies. Its address then stands for its name.
     pub(crate) fn other_nodes(&self) -> Vec<(String, String)> {
-        let control = self.parts().frontend.status.borrow().control.clone();
-        let mut all: Vec<_> = match control {
-            Some(control) => control
-                .members
-                .into_iter()
-                .map(|it| (it.node, it.url))
-                .collect(),
-            None => self
-                .parts()
-                .sightings
-                .borrow()
-                .peers
-                .values()
-                .map(|it| (it.name.as_ref().unwrap_or(&it.url).clone(), it.url.clone()))
-                .collect(),
+        let members = {
+            let status = self.parts().frontend.status.borrow();
+            status.control.is_some().then(|| status.members())
         };
+        let mut all = members.unwrap_or_else(|| {
+            let sightings = self.parts().sightings.borrow();
+            let peers = sightings.peers.values();
+            peers
+                .map(|it| (it.name.as_ref().unwrap_or(&it.url).clone(), it.url.clone()))
+                .collect()
+        });
         all.retain(|(node, _)| node != self.parts().node.as_str());
         all
     }

@@ -6,6 +6,7 @@ mod parallel;
 mod past;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Display;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -216,18 +217,18 @@ impl Archived {
                 Err(Error::NotRecoverable(why)) if begins_after(&folder, target, epoch)? => {
                     Ok(Err(why))
                 }
-                Err(error) => Err(error.within(&format!("database `{}`", row.name))),
+                Err(error) => Err(error.within(&label(&row.name))),
             }
         })?;
         for (row, plan) in live.into_iter().zip(plans) {
-            let (name, label) = (&row.name, format!("database `{}`", row.name));
+            let name = &row.name;
             match plan {
                 Ok((warnings, plan)) => {
                     for (topic, why) in warnings {
                         match topic {
                             Topic::EndOfArchive => idle.push(name),
                             Topic::TimeZone if told.contains(&why) => {}
-                            _ => told.push(format!("{label}: {why}")),
+                            _ => told.push(warning_about(name, &why)),
                         }
                     }
                     planned.push(Planned {
@@ -236,7 +237,7 @@ impl Archived {
                     });
                 }
                 Err(why) => {
-                    told.push(format!("{label} is NOT restored: {why}"));
+                    told.push(format!("{} is NOT restored: {why}", label(name)));
                     missing.push(name.clone());
                 }
             }
@@ -415,14 +416,13 @@ impl Planned {
         let staged = files.stage(id).map_err(Error::failed)?;
         let (into, mut told) = (Becomes::Node(staged.dir().to_owned()), Vec::new());
         let (proven, _) = restore::with_detours(folder, &self.plan, &into, &mut told)
-            .map_err(|error| error.within(&format!("database `{name}`")))?;
-        for why in &mut told {
-            *why = format!("database `{name}`: {why}");
-        }
+            .map_err(|error| error.within(&label(name)))?;
+        let mut told = Vec::from_iter(told.iter().map(|why| warning_about(name, why)));
         let is_proven = proven.at == self.plan.reached();
         if !is_proven {
             told.push(format!(
-                "database `{name}` is complete, but has no digests after position {}",
+                "{} is complete, but has no digests after position {}",
+                label(name),
                 proven.at.position
             ));
         }
@@ -442,9 +442,7 @@ fn catch_up_one(folder: &Folder, dir: &Path, name: &str) -> Result<u64, Error> {
         return Ok(0);
     }
     let epoch = catch_up::latest_epoch(folder)?;
-    match catch_up::catch_up(folder, dir)
-        .map_err(|error| error.within(&format!("database `{name}`")))?
-    {
+    match catch_up::catch_up(folder, dir).map_err(|error| error.within(&label(name)))? {
         Some((_, end)) => tracing::warn!(
             database = name,
             position = end.position,
@@ -456,6 +454,14 @@ fn catch_up_one(folder: &Folder, dir: &Path, name: &str) -> Result<u64, Error> {
         ),
     }
     Ok(epoch)
+}
+
+fn label(name: impl Display) -> String {
+    format!("database `{name}`")
+}
+
+fn warning_about(name: &Name, why: &str) -> String {
+    format!("{}: {why}", label(name))
 }
 
 /// For one warning about all of them.

@@ -83,27 +83,28 @@ impl Checks {
 
     /// Keeps what a follower has found.
     pub fn keep(&mut self, id: Id, proof: &Proof, basis: u64) {
-        let equal = proof.equal.as_ref().filter(|_| proof.diverged.is_none());
-        let equal = equal.map(|it| Equal {
-            began: it.ended - it.took,
-            rows: it.rows,
-            basis,
-        });
-        self.note(id, equal);
-        match &proof.diverged {
-            Some(report) => self.diverged.insert(id, report.clone()),
-            None => self.diverged.remove(&id),
+        let Some(report) = &proof.diverged else {
+            let equal = proof.equal.as_ref().map(|it| Equal {
+                began: it.ended - it.took,
+                rows: it.rows,
+                basis,
+            });
+            self.diverged.remove(&id);
+            self.unfinished.remove(&id);
+            return self.note(id, equal);
         };
-        match (&proof.diverged, &proof.last) {
+        self.note(id, None);
+        self.diverged.insert(id, report.clone());
+        match &proof.last {
             // This follower has not ended a check yet.
-            (Some(_), None) => {}
-            (Some(_), Some(last)) if !last.why.is_empty() => {
+            None => {}
+            Some(last) if last.why.is_empty() => drop(self.unfinished.remove(&id)),
+            Some(last) => {
                 let (ended, count) = self.unfinished.entry(id).or_insert((last.ended, 1));
                 if std::mem::replace(ended, last.ended) != last.ended {
                     *count = count.saturating_add(1);
                 }
             }
-            _ => drop(self.unfinished.remove(&id)),
         }
     }
 
