@@ -113,11 +113,16 @@ pub fn open(files: &Files) -> std::io::Result<(Log, Machine, watch::Receiver<Sta
     Ok((log, machine, seen))
 }
 
+impl Entries {
+    fn last_id(&self) -> Option<LogId<MemberId>> {
+        let last = self.entries.values().next_back();
+        last.map(|entry| entry.log_id).or(self.purged)
+    }
+}
+
 impl Log {
     pub(super) fn last_index(&self) -> Option<u64> {
-        let log = self.lock();
-        let last = log.entries.keys().next_back().copied();
-        last.or(log.purged.map(|it| it.index))
+        self.lock().last_id().map(|it| it.index)
     }
 
     fn lock(&self) -> MutexGuard<'_, Entries> {
@@ -151,10 +156,9 @@ impl RaftLogStorage<Types> for Log {
 
     async fn get_log_state(&mut self) -> Result<LogState<Types>> {
         let log = self.lock();
-        let last = log.entries.values().next_back().map(|entry| entry.log_id);
         Ok(LogState {
             last_purged_log_id: log.purged,
-            last_log_id: last.or(log.purged),
+            last_log_id: log.last_id(),
         })
     }
 
