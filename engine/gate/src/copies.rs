@@ -13,6 +13,7 @@ use super::refusals;
 use super::schema_facts::{SchemaFacts, key};
 use super::view_facts::ViewSize;
 use super::walk::{self, Visitor};
+use super::workarounds::forms::position;
 use crate::error::Result;
 
 /// Expressions that copies may add to any statement.
@@ -147,7 +148,8 @@ impl Counter<'_> {
         let groups = group_by.iter_mut().flat_map(|group| &mut group.exprs);
         for term in groups.chain(order_by.iter_mut().map(|term| &mut term.expr)) {
             walk::expr(term, self)?;
-            self.copy(position(term).map_or(0, |position| sizes.at(position)));
+            let index = position(term).and_then(|it| usize::try_from(it - 1).ok());
+            self.copy(index.map_or(0, |index| sizes.at(index)));
         }
         self.aliases.pop();
         Ok(())
@@ -277,15 +279,5 @@ fn members(expr: &Expr) -> usize {
         Expr::Parenthesized(values) if values.len() == 1 => members(&values[0]),
         Expr::Parenthesized(values) => values.len(),
         _ => 1,
-    }
-}
-
-/// The index of the result column that a term of ORDER BY or GROUP BY names by its number.
-fn position(term: &Expr) -> Option<usize> {
-    match term {
-        Expr::Literal(Literal::Numeric(number)) => number.parse::<usize>().ok()?.checked_sub(1),
-        Expr::Collate(inner, _) | Expr::Unary(_, inner) => position(inner),
-        Expr::Parenthesized(values) => position(values.first()?),
-        _ => None,
     }
 }

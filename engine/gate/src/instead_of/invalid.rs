@@ -6,13 +6,10 @@ use crate::error::{Error, Result};
 use crate::names;
 use crate::walk::{self, Node, Reach};
 use crate::workarounds::aggregates::calls_aggregate;
+use crate::workarounds::latest::is_window;
 
 /// An assigned value cannot aggregate the rows of the view, which is called `row`.
 pub(super) fn check_value(value: &Expr, row: &str) -> Result<()> {
-    let is_window = |expr: &Expr| {
-        matches!(expr, Expr::FunctionCall { filter_over, .. } | Expr::FunctionCallStar { filter_over, .. }
-            if filter_over.over_clause.is_some())
-    };
     let has_from = walk::any_node(value, Reach::Subqueries, |node| {
         matches!(node, Node::From(_))
     });

@@ -9,6 +9,7 @@ use super::plan::{Order, Output, ROW_ID, slot_name};
 use super::sources::{Read, qualified};
 use crate::names;
 use crate::walk::{self, Reach};
+use crate::workarounds::latest::is_window;
 
 /// The order in which the search can give its rows in place of ORDER BY. The SELECT has been rewritten.
 pub(super) fn of(core: &OneSelect, order_by: &[SortedColumn], read: &Read<'_>) -> Option<Order> {
@@ -51,9 +52,4 @@ pub(super) fn of(core: &OneSelect, order_by: &[SortedColumn], read: &Read<'_>) -
         output,
         descends: first.order == Some(SortOrder::Desc),
     })
-}
-
-fn is_window(expr: &Expr) -> bool {
-    matches!(expr, Expr::FunctionCall { filter_over, .. } | Expr::FunctionCallStar { filter_over, .. }
-        if filter_over.over_clause.is_some())
 }

@@ -37,7 +37,7 @@ pub(super) fn add_plus(operand: &mut Expr) {
 }
 
 /// The position among the results that a term of GROUP BY or ORDER BY names, counted from 1. It may be out of range.
-pub(super) fn position(term: &Expr) -> Option<i64> {
+pub(crate) fn position(term: &Expr) -> Option<i64> {
     match bare(term) {
         Expr::Literal(Literal::Numeric(number)) => number.parse::<i32>().ok().map(i64::from),
         Expr::Unary(UnaryOperator::Positive, inner) => position(inner),

@@ -430,7 +430,7 @@ impl Visitor for Picking<'_, '_> {
     }
 }
 
-pub(super) fn is_window(expr: &Expr) -> bool {
+pub(crate) fn is_window(expr: &Expr) -> bool {
     match expr {
         Expr::FunctionCall { filter_over, .. } | Expr::FunctionCallStar { filter_over, .. } => {
             filter_over.over_clause.is_some()

@@ -34,7 +34,7 @@ pub(super) mod exact_indexes;
 pub(super) mod exact_like;
 mod except_beside_in;
 mod excluded_types;
-mod forms;
+pub(super) mod forms;
 mod grouped_order;
 mod grouped_subqueries;
 mod guards;

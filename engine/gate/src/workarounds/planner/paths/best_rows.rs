@@ -151,7 +151,8 @@ impl Page {
 }
 
 /// Returns true if each LEFT JOIN of a table searches one named index. If the engine chooses, as a hash join before a
-/// search of several indexes, a row of NULLs can keep the row id of an earlier match.
+/// search of several indexes, a row of NULLs can keep the row id of an earlier match. `stale_row_ids` does not cover
+/// this rule: it has run before, and guards only the row ids that the client's own text reads.
 fn has_sure_row_ids(query: &Query<'_>, choice: &Choice) -> bool {
     let is_named = |source: usize| {
         let step = choice.steps.iter().find(|it| it.source == source);
