@@ -38,4 +38,4 @@ pub use search::Search;
 pub use settings::{FORMAT_VERSION, Rank, Setting, Settings};
 pub use store::{Store, StoreMut};
 pub use tokenizer::Tokenizer;
-pub use writer::{Writer, initial_blocks};
+pub use writer::{Room, Writer, initial_blocks};

@@ -10,6 +10,9 @@ use crate::index::totals::{TOTALS_ID, Totals, encode_sizes};
 use crate::settings::Settings;
 use crate::store::StoreMut;
 
+/// A document of at most this size is buffered without asking for [`Room`].
+const UNASKED_BYTES: usize = 256 << 10;
+
 /// The rows of `%_data` in a new table.
 pub fn initial_blocks() -> [(i64, Vec<u8>); 2] {
     [
@@ -26,8 +29,15 @@ pub struct Writer<'a> {
     declaration: &'a Declaration,
     settings: Settings,
     pending: Pending,
+    room: Option<Box<dyn Room>>,
     /// Read when first needed, so that `delete_all` works on a damaged index.
     records: Option<Records>,
+}
+
+/// Decides whether there is memory for a document. The writer buffers a whole document before it can write any of it.
+pub trait Room {
+    /// Fails unless this document may be indexed or removed.
+    fn require(&self, declaration: &Declaration, values: &[&[u8]]) -> Result<()>;
 }
 
 /// The structure and the totals, each as stored and as changed.
@@ -39,17 +49,20 @@ struct Records {
 
 impl<'a> Writer<'a> {
     /// Begins a series of changes.
-    pub fn open(
-        declaration: &'a Declaration,
-        settings: &Settings,
-        _store: &mut dyn StoreMut,
-    ) -> Result<Self> {
-        Ok(Self {
+    pub fn open(declaration: &'a Declaration, settings: &Settings) -> Self {
+        Self {
             declaration,
             settings: settings.clone(),
             pending: Pending::default(),
+            room: None,
             records: None,
-        })
+        }
+    }
+
+    /// Asks `room` before each large document. It is dropped with the writer.
+    pub fn within(mut self, room: impl Room + 'static) -> Self {
+        self.room = Some(Box::new(room));
+        self
     }
 
     /// Indexes a row. Rowids may come in any order.
@@ -155,6 +168,14 @@ impl<'a> Writer<'a> {
     ) -> Result<Vec<u64>> {
         if self.pending.bytes() >= self.settings.pending_bytes {
             self.flush(store)?;
+        }
+        if let Some(room) = &self.room
+            && values.iter().map(|it| it.as_ref().len()).sum::<usize>() > UNASKED_BYTES
+        {
+            room.require(
+                self.declaration,
+                &Vec::from_iter(values.iter().map(AsRef::as_ref)),
+            )?;
         }
         self.pending.begin(rowid, deletes);
         keys::of_document(self.declaration, values, |key, position| {

@@ -3,6 +3,7 @@
 use tidegate_fts::{Check, Writer};
 use tidegate_sql::ErrorCode;
 
+use super::room::Room;
 use super::shadows::{Index, Shadows};
 use crate::adapter::{Connection, Reads};
 use crate::error::{Error, Result};
@@ -40,11 +41,9 @@ pub(super) fn rebuild<R: Reads>(
     shadows: &mut Shadows<'_, R>,
     writer: &mut Writer<'_>,
 ) -> Result<()> {
-    let room = super::room::Room;
     writer.delete_all(shadows).map_err(from_library)?;
     shadows.each_row(|shadows, id, values| {
         let texts = shadows.index.texts(values);
-        room.require(&shadows.index.table.declaration, &texts)?;
         writer.insert(shadows, id, &texts).map_err(from_library)
     })
 }
@@ -76,7 +75,7 @@ pub(crate) fn adopt_reals(connection: &mut Connection, table: &SearchTable) -> R
         return Ok(());
     }
     let settings = shadows.settings()?;
-    let mut writer = Writer::open(&table.declaration, &settings, shadows).map_err(from_library)?;
+    let mut writer = Writer::open(&table.declaration, &settings).within(Room);
     rebuild(shadows, &mut writer)?;
     writer.finish(shadows).map_err(from_library)
 }

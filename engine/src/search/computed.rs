@@ -41,7 +41,7 @@ impl Content {
         }
         let shadows = &mut shadows(&self.index, connection);
         let (declaration, settings) = (&self.index.table.declaration, shadows.settings()?);
-        let mut writer = Writer::open(declaration, &settings, shadows).map_err(from_library)?;
+        let mut writer = Writer::open(declaration, &settings);
         writer.delete_all(shadows).map_err(from_library)?;
         shadows.each_row(
             |shadows, id, values| match self.left_out.binary_search(&id) {

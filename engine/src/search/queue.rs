@@ -40,7 +40,6 @@ struct Queued<'r> {
 struct Pass<'s, 'a, R> {
     shadows: &'s mut Shadows<'a, R>,
     writer: Writer<'a>,
-    room: Room,
     settings: Settings,
     /// The rows of the content table that are done.
     seen: HashSet<i64>,
@@ -132,8 +131,7 @@ pub(super) fn apply<R: Reads>(shadows: &mut Shadows<'_, R>) -> Result<Option<i64
     let table = &shadows.index.table;
     let settings = shadows.settings()?;
     let mut pass = Pass {
-        writer: Writer::open(&table.declaration, &settings, shadows).map_err(from_library)?,
-        room: Room,
+        writer: Writer::open(&table.declaration, &settings).within(Room),
         shadows,
         settings,
         seen: HashSet::new(),
@@ -281,8 +279,6 @@ impl<R: Reads> Pass<'_, '_, R> {
             return Ok(());
         }
         let texts = self.shadows.index.texts(values);
-        self.room
-            .require(&self.shadows.index.table.declaration, &texts)?;
         (self.writer.insert(self.shadows, id, &texts)).map_err(from_library)
     }
 
@@ -291,8 +287,6 @@ impl<R: Reads> Pass<'_, '_, R> {
             return Ok(());
         }
         let texts = self.shadows.index.texts(values);
-        self.room
-            .require(&self.shadows.index.table.declaration, &texts)?;
         // After a rollback, release 0.2.0 has indexed rows without their folded words.
         let deleted = match self.shadows.index.table.words_stamp() {
             Some(_) => self.writer.delete_unranked(self.shadows, id, &texts),

@@ -1,16 +1,17 @@
-//! Refuses a document whose terms do not fit into memory. The index buffers a whole document before it can write any.
+//! Refuses a document whose terms do not fit into memory.
+//!
+//! The terms are counted in a pass of their own, so that a document waits for all its memory before it takes any.
+//! Documents that asked as their buffers grew would each hold a part of the memory while they waited for the rest.
 
 use std::collections::HashSet;
 
-use tidegate_fts::Declaration;
+use tidegate_fts::{self as fts, Declaration};
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::error::Result;
+use super::shadows::to_library;
 use crate::memory;
 use crate::supervision::{end_turn, may_take, out_of_memory};
 
-/// The terms of a document of at most this size are not counted.
-const UNCOUNTED_BYTES: usize = 256 << 10;
 /// A buffered key takes so much while the table of keys doubles.
 const KEY_BYTES: usize = 300;
 
@@ -23,15 +24,9 @@ impl Drop for Room {
     }
 }
 
-impl Room {
-    /// Fails unless the process has room to index or to remove this document.
-    pub(super) fn require(
-        &self,
-        declaration: &Declaration,
-        texts: &[impl AsRef<[u8]>],
-    ) -> Result<()> {
-        let bytes: usize = texts.iter().map(|text| text.as_ref().len()).sum();
-        let Some(limit) = memory::limit().filter(|_| bytes > UNCOUNTED_BYTES) else {
+impl fts::Room for Room {
+    fn require(&self, declaration: &Declaration, texts: &[&[u8]]) -> fts::Result<()> {
+        let Some(limit) = memory::limit() else {
             return Ok(());
         };
         let term_bytes = KEY_BYTES * (1 + declaration.prefixes.len());
@@ -44,14 +39,14 @@ impl Room {
                         terms.insert(xxh3_64(term));
                     }
                 };
-                declaration.tokenizer.tokenize(text.as_ref(), &mut count);
+                declaration.tokenizer.tokenize(text, &mut count);
             }
         }
         let needed = terms.len() * term_bytes;
         drop(terms);
         match may_take(needed) {
             true => Ok(()),
-            false => Err(out_of_memory()),
+            false => Err(to_library(out_of_memory())),
         }
     }
 }

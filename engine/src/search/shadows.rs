@@ -368,7 +368,7 @@ pub(super) fn setting(value: &Value) -> Setting<'_> {
     integer.map_or(Setting::Text(text), Setting::Integer)
 }
 
-fn to_library(error: Error) -> fts::Error {
+pub(super) fn to_library(error: Error) -> fts::Error {
     fts::Error::Store(Box::new(error))
 }
 

@@ -80,7 +80,7 @@ impl Table {
     ) -> Result<()> {
         let (declaration, settings) = (self.declaration.clone(), self.settings.clone());
         self.run("SAVEPOINT w", [])?;
-        let mut writer = Writer::open(&declaration, &settings, self)?;
+        let mut writer = Writer::open(&declaration, &settings);
         let result = work(&mut writer, self).and_then(|()| writer.finish(self));
         self.run("RELEASE w", [])?;
         result
