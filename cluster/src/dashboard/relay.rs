@@ -3,8 +3,9 @@
 //! The user's name and role travel, never the token. The connections are not those of the control plane, whose leases
 //! must not wait behind rows. They are made when a page is opened: without one, nothing is sent.
 //!
-//! A tunnel cannot take their place. It needs one of the places of the other node's clients, so the page would lose a
-//! node just when clients have filled it. Nor does it tell a node of 0.5.0 the page's origin.
+//! A tunnel cannot take their place. Its requests share `http.connections_max` places with all requests, feeds and
+//! WebSockets that other nodes relay, so the page would lose a node just when those have filled it. Nor does a tunnel tell
+//! a node of 0.5.0 the page's origin, or bring back the address at which browsers reach that node.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -146,6 +146,7 @@ impl Gateway {
         } else if let Some(route) =
             holder.and_then(|it| self.databases.route_to_node(|node| it.is(node)))
         {
+            // The holder is asked first: this shard may lack the database, or a move may wait for the stream's transaction.
             parcel.question.target = Target::Stream(name.cloned());
             match self.send(&route, &mut parcel).await {
                 Ok(response) => return Ok(Dispatched::Answered(response)),

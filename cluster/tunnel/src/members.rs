@@ -260,10 +260,11 @@ impl Relay for Gateway {
             );
             WireError::new(ErrorCode::StreamNotFound, message)
         };
+        let unreachable = move || missing("which cannot be reached. Open a new stream");
         Box::pin(async move {
             // With shards, the holder was asked before the database was looked for.
             if self.concerns(&request) || request.extensions().get::<Located>().is_some() {
-                return Err(missing("which cannot be reached. Open a new stream"));
+                return Err(unreachable());
             }
             let route = (self.route_to_member(|node| holder.is(node))).ok_or_else(|| {
                 missing("which is no known member: in a static cluster, list every node in cluster.peers")
@@ -273,9 +274,7 @@ impl Relay for Gateway {
             parcel.question.target = Target::Stream(name);
             (self.send(&route, &mut parcel).await).map_err(|refusal| match refusal {
                 Refusal::Failed(..) => refusal.into(),
-                _ => missing(
-                    "which cannot be reached or runs a release before 0.5.0. Open a new stream",
-                ),
+                _ => unreachable(),
             })
         })
     }
