@@ -4,7 +4,6 @@
 //! that takes time is started here and watched in `/status`.
 
 mod base_backup;
-pub(crate) mod converge;
 mod members;
 mod recovery;
 mod take_back;
@@ -58,7 +57,6 @@ pub struct Admin {
 pub fn router(admin: Arc<Admin>) -> Router {
     let compaction = crate::compaction::router(admin.engine.clone());
     Router::new()
-        .merge(converge::router())
         .mount("/admin/v1/forget", post(forget))
         .mount("/admin/v1/promote", post(promote))
         .mount("/admin/v1/demote", post(demote))

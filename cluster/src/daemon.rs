@@ -640,7 +640,7 @@ impl Node {
         let admin = repairs.admin.clone();
         let probes = health::shared_routes(health.clone()).layer(self.peer_versions());
         let probes = probes.layer(Extension(self.members.clone()));
-        let others = probes.merge(repairs::router(repairs.clone()));
+        let others = probes.merge(repairs::router(repairs));
         let orders = admin::router(admin.clone()).layer(Extension(databases.clone()));
         let gateway = Gateway::new(databases.clone(), self.tunnels.clone());
         let managing = crate::databases::router(databases).layer(Extension(gateway.clone()));
@@ -649,7 +649,7 @@ impl Node {
             gateway.clone(),
             self.mysql.clone(),
         ));
-        let managing = managing.merge(orders).layer(Extension(repairs));
+        let managing = managing.merge(orders);
         let sync = tidegate_sync::Routes::start(databases.clone(), gateway.clone(), &self.tasks);
         health.metrics.watch_mirrors(sync.mirrors.clone());
         let others = others.merge(managing).merge(sync.clone().router());

@@ -4,7 +4,6 @@ mod admin;
 mod billing;
 mod copies;
 mod erasure;
-mod inspecting;
 pub(crate) mod libsql;
 pub(crate) mod migrations;
 mod namespaces;
@@ -19,7 +18,6 @@ use std::sync::Arc;
 use axum::Router;
 use tidegate_databases::Databases;
 
-pub(crate) use inspecting::findings;
 pub(crate) use resolver::Resolver;
 pub(crate) use routing::Shared;
 
@@ -32,5 +30,4 @@ pub(crate) fn router(databases: &Arc<Databases>) -> Router {
         .merge(shards::router(databases.clone()))
         .merge(tokens::router(databases.clone()))
         .merge(namespaces::router(databases.clone()))
-        .merge(inspecting::router(databases.clone()))
 }

@@ -127,7 +127,7 @@ impl Shared {
                     admin: self.admin.clone(),
                     databases: self.databases.clone(),
                 };
-                (super::inspecting::of_one(repairs), None)
+                (crate::repairs::router(repairs), None)
             }
             Reach::Database(Part::Engine) => {
                 (self.admin_of(&database), Some(database.open().await?))

@@ -7,8 +7,8 @@ use tidegate_node::bodies::checks::Finding;
 use tidegate_node::convergence::{Passes, TRIES_MAX};
 use tidegate_node::status::{State, Verdict};
 
+use super::findings::findings;
 use super::{PERIOD, Repairs, Result, Scope, Target};
-use crate::databases::findings;
 
 impl Repairs {
     /// Returns the copies that are known to be diverged or stalled, with their nodes. A replica knows only its own.

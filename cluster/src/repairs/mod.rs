@@ -5,7 +5,9 @@
 
 mod agreement;
 mod checking;
+mod findings;
 mod handover;
+mod passes;
 mod peers;
 mod routes;
 mod source;

@@ -1,32 +1,23 @@
-//! The routes that check and repair `default`. As for named databases, `POST` starts and `GET …/converge?id=` follows.
+//! Starts the passes that check and repair `default`, and remembers them under the ids that operators follow.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Instant;
 
-use axum::body::{Body, Bytes};
-use axum::extract::State;
-use axum::http::{Response, StatusCode, Uri};
-use axum::response::IntoResponse;
-use axum::routing::post;
-use axum::{Extension, Json, Router};
 use parking_lot::Mutex;
-use serde_json::Value;
-use tidegate_front::routes::Mount;
 use tidegate_node::bodies::checks::{CheckStarted, CheckedNode, Findings};
 use tidegate_node::bodies::status::Status;
 use tidegate_node::convergence::{KEPT_MAX, Passes};
-use tidegate_node::status::{NodeStatus, Role, State as NodeState};
+use tidegate_node::status::{NodeStatus, Role, State};
 use tidegate_replica::follower::FollowerHandle;
 use tidegate_replica::ids::NodeId;
 use tidegate_replica::source::followers::Followers;
 
-use super::{Admin, told};
-use crate::repairs::{Repairs, Scope, Target};
+use crate::admin::Admin;
 
 /// The latest checks, the newest first.
 #[derive(Clone, Default)]
-struct Checks(Arc<Mutex<VecDeque<Check>>>);
+pub(super) struct Checks(Arc<Mutex<VecDeque<Check>>>);
 
 struct Check {
     id: u64,
@@ -35,91 +26,19 @@ struct Check {
     outcome: Option<Findings>,
 }
 
-pub(super) fn router() -> Router<Arc<Admin>> {
-    Router::new()
-        .mount("/admin/v1/converge", post(converge).get(follow))
-        .mount("/admin/v1/repair", post(repair))
-        .route_layer(Extension(Checks::default()))
-}
-
-/// Answers `GET …/converge?id=` for any database.
-pub(crate) fn verdicts_of(uri: &Uri, find: impl FnOnce(u64) -> Option<Findings>) -> Response<Body> {
-    let id = uri
-        .query()
-        .and_then(|it| it.strip_prefix("id=")?.parse().ok());
-    let Some(verdicts) = id.and_then(find) else {
-        let why =
-            "no such check is known to this node: start one with POST, and pass its number as ?id=";
-        return told(StatusCode::NOT_FOUND, why);
-    };
-    Json(verdicts).into_response()
-}
-
-/// Starts a convergence pass of every attached replica, or of this one. The answer names
-/// them with the number of passes that had ended before, so that the caller knows a new one.
-async fn converge(State(admin): State<Arc<Admin>>, checks: Extension<Checks>) -> Response<Body> {
-    if let Some(why) = admin.engine.lost_files() {
-        let why = format!("{why}: a comparison with this node would prove nothing");
-        return told(StatusCode::CONFLICT, why);
-    }
-    checks.begin(Passes::of_check, || admin.start_check())
-}
-
-/// Makes every replica that was found different or has stalled, or this one, take over its source's side, if the source
-/// consents. A new pass follows by itself. The answer is like that of `converge`.
-async fn repair(
-    State(admin): State<Arc<Admin>>,
-    checks: Extension<Checks>,
-    repairs: Option<Extension<Repairs>>,
-    body: Bytes,
-) -> Response<Body> {
-    if serde_json::from_slice::<Value>(&body).is_ok_and(|it| !it["from"].is_null()) {
-        let why = "this call repairs from the primary: name a source with /admin/v1/repair-from";
-        return told(StatusCode::BAD_REQUEST, why);
-    }
-    let replicas = admin.status.borrow().replica_list();
-    let diverged: Vec<String> = (replicas.into_iter())
-        .filter(|replica| replica.state == NodeState::Diverged || replica.is_stalled())
-        .map(|replica| replica.node)
-        .collect();
-    let start = move |kept| {
-        checks.begin(Passes::of_repair, || CheckStarted {
-            kept: Some(kept),
-            ..admin.start_repair(&diverged)
-        })
-    };
-    match repairs {
-        Some(Extension(it)) => it.with_consent(Scope::One(Target::Default), start).await,
-        // A program that serves these routes by itself has no peers to ask.
-        None => start(Vec::new()),
-    }
-}
-
-async fn follow(
-    State(admin): State<Arc<Admin>>,
-    checks: Extension<Checks>,
-    uri: Uri,
-) -> Response<Body> {
-    let status = admin.status.borrow().body();
-    verdicts_of(&uri, |id| checks.judge(id, &status))
-}
-
 impl Checks {
     /// Runs `start`, and adds an id to its answer if it has started a pass.
-    fn begin(
+    pub(super) fn begin(
         &self,
         read: fn(&CheckStarted, Instant) -> Passes,
         start: impl FnOnce() -> CheckStarted,
-    ) -> Response<Body> {
+    ) -> Result<CheckStarted, getrandom::Error> {
         // The id is random so that none from before a restart is known, and short so that it is exact in JSON.
-        let id = match getrandom::u64() {
-            Ok(random) => random >> 16,
-            Err(error) => return told(StatusCode::INTERNAL_SERVER_ERROR, error.to_string()),
-        };
+        let id = getrandom::u64()? >> 16;
         let (asked, mut started) = (Instant::now(), start());
         let passes = read(&started, asked);
         if passes.is_empty() {
-            return (StatusCode::CONFLICT, Json(started)).into_response();
+            return Ok(started);
         }
         started.id = Some(id);
         let mut all = self.0.lock();
@@ -129,10 +48,10 @@ impl Checks {
             passes,
             outcome: None,
         });
-        (StatusCode::ACCEPTED, Json(started)).into_response()
+        Ok(started)
     }
 
-    fn judge(&self, id: u64, status: &Status) -> Option<Findings> {
+    pub(super) fn judge(&self, id: u64, status: &Status) -> Option<Findings> {
         let mut all = self.0.lock();
         let check = all.iter_mut().find(|it| it.id == id)?;
         let outcome = check.outcome.take();
@@ -143,6 +62,15 @@ impl Checks {
 }
 
 impl Admin {
+    /// Returns the replicas that were found different or have stalled.
+    pub(super) fn in_need_of_repair(&self) -> Vec<String> {
+        let replicas = self.status.borrow().replica_list().into_iter();
+        let faulty = replicas.filter(|it| it.state == State::Diverged || it.is_stalled());
+        faulty.map(|it| it.node).collect()
+    }
+
+    /// Starts a pass of every attached replica, or of this one. The answer names them with the number of passes that had
+    /// ended before, so that the caller knows a new one.
     pub(crate) fn start_check(&self) -> CheckStarted {
         let asked = |follower: &FollowerHandle| follower.request_pass("operator");
         // A stalled replica begins no pass, but it must get a verdict.
