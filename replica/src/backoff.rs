@@ -46,19 +46,32 @@ impl Backoff {
         }
     }
 
+    /// Returns one for a caller of [`Self::pause`].
+    pub fn between(first: Duration, cap: Duration) -> Self {
+        Self::new(BackoffLimits {
+            first,
+            cap,
+            ..BackoffLimits::default()
+        })
+    }
+
+    /// Counts a failed attempt, and returns the whole wait, which is not spread at random.
+    pub fn pause(&mut self) -> Duration {
+        let factor = 1 << self.attempts.min(16);
+        self.attempts = self.attempts.saturating_add(1);
+        self.limits
+            .first
+            .saturating_mul(factor)
+            .min(self.limits.cap)
+    }
+
     /// An attempt ended after it had `lasted` that long (zero if it never connected). Gives
     /// the time to wait; `random` is any number, fresh each time.
     pub fn after(&mut self, lasted: Duration, random: u64) -> Duration {
         if lasted >= self.limits.settled {
             self.attempts = 0;
         }
-        let full = self
-            .limits
-            .first
-            .saturating_mul(1 << self.attempts.min(16))
-            .min(self.limits.cap);
-        self.attempts = self.attempts.saturating_add(1);
-        let half = full / 2;
+        let half = self.pause() / 2;
         half + half.mul_f64(random as f64 / u64::MAX as f64)
     }
 

@@ -12,6 +12,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
+use tidegate_replica::backoff::Backoff;
 use tidegate_shell::address::{Access, CLIENT_DEFAULT, Node};
 use tidegate_shell::database::Selection;
 use tidegate_shell::{Failure, terminal, write_out};
@@ -81,7 +82,7 @@ pub async fn run(args: ChangesArgs) -> Result<Exit, Failure> {
         batches: 0,
     };
     let mut reported = vec![String::new(); nodes.len()];
-    let mut wait = RECONNECT;
+    let mut backoff = Backoff::between(RECONNECT, RECONNECT_MAX);
     loop {
         let (before, mut refusals) = (consumer.batches, 0);
         for (index, node) in nodes.iter().enumerate() {
@@ -99,11 +100,10 @@ pub async fn run(args: ChangesArgs) -> Result<Exit, Failure> {
                 reported[index] = broken.message;
             }
         }
-        wait = match consumer.batches > before {
-            true => RECONNECT,
-            false => RECONNECT_MAX.min(wait * 2),
-        };
-        tokio::time::sleep(wait).await;
+        if consumer.batches > before {
+            backoff.reset();
+        }
+        tokio::time::sleep(backoff.pause()).await;
     }
 }
 

@@ -5,6 +5,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
+use tidegate_replica::backoff::Backoff;
+
 use super::capture::Capture;
 use crate::Error;
 use crate::base::{Base, Maker};
@@ -20,8 +22,8 @@ const PAUSE_MAX: Duration = Duration::from_secs(600);
 #[derive(Default)]
 pub(super) struct Making {
     thread: Option<JoinHandle<Result<Base, Error>>>,
-    /// When the last one failed, and the pause after that.
-    failed: Option<(Instant, Duration)>,
+    /// If the last one has failed, the next may begin at this time.
+    failed: Option<(Instant, Backoff)>,
     /// Why it failed.
     problem: Option<String>,
     /// This node was found diverged after the thread had begun.
@@ -31,7 +33,7 @@ pub(super) struct Making {
 impl Making {
     /// Another one may be begun.
     pub(super) fn is_free(&self, now: Instant) -> bool {
-        self.thread.is_none() && self.failed.is_none_or(|(at, pause)| now >= at + pause)
+        self.thread.is_none() && self.failed.as_ref().is_none_or(|(until, _)| now >= *until)
     }
 
     /// One is being written.
@@ -64,7 +66,7 @@ impl Making {
             Ok(base)
         });
         if let Err(error) = &started {
-            self.failed = Some((Instant::now(), PAUSE_MIN));
+            self.pause(Instant::now());
             self.problem = Some(format!("the base backup could not be written: {error}"));
         }
         self.thread = started.ok();
@@ -83,13 +85,19 @@ impl Making {
         let made = thread
             .join()
             .unwrap_or_else(|_| Err(Error::failed("it was interrupted")));
-        let pause = self
-            .failed
-            .map_or(PAUSE_MIN, |(_, pause)| PAUSE_MAX.min(pause * 2));
-        self.failed = made.is_err().then_some((now, pause));
+        match made {
+            Ok(_) => self.end_pause(),
+            Err(_) => self.pause(now),
+        }
         let made = made.map_err(|error| error.within("the base backup could not be written"));
         self.problem = made.as_ref().err().map(Error::to_string);
         made.map(Some)
+    }
+
+    fn pause(&mut self, now: Instant) {
+        let first = || (now, Backoff::between(PAUSE_MIN, PAUSE_MAX));
+        let (until, backoff) = self.failed.get_or_insert_with(first);
+        *until = now + backoff.pause();
     }
 
     /// Lets the next one begin at once, although the last one has failed.

@@ -6,6 +6,7 @@ use std::time::{Duration, SystemTime};
 use axum::http::header::RETRY_AFTER;
 use axum::http::{HeaderMap, Uri};
 use clap::Args;
+use tidegate_replica::backoff::Backoff;
 use tidegate_shell::Failure;
 use tidegate_shell::address::read_token;
 use tidegate_shell::http::{Certificates, Failed, Http};
@@ -105,7 +106,7 @@ impl Webhook {
     async fn deliver(&mut self, lines: &str, sequence: u64, warn: impl Fn(&str)) -> bool {
         let lines = lines.trim_end();
         let body = format!("[{}]", lines.replace('\n', ","));
-        let mut backoff = RETRY;
+        let mut backoff = Backoff::between(RETRY, RETRY_MAX);
         while let Err(mut rejection) = self.attempt(&body, sequence).await {
             let (host, bytes) = (&self.host, body.len());
             match rejection.status {
@@ -127,13 +128,14 @@ impl Webhook {
                 },
                 _ => {}
             }
-            let wait = backoff.max(rejection.retry_after.unwrap_or_default());
+            let wait = backoff
+                .pause()
+                .max(rejection.retry_after.unwrap_or_default());
             warn(&format!(
                 "cannot post to {host}: {}; retrying in {wait:?}",
                 rejection.why
             ));
             sleep(wait).await;
-            backoff = RETRY_MAX.min(backoff * 2);
         }
         true
     }

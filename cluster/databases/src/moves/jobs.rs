@@ -7,6 +7,7 @@ use std::time::Duration;
 use futures_util::StreamExt;
 use futures_util::future::{AbortHandle, abortable};
 use futures_util::stream::FuturesUnordered;
+use tidegate_replica::backoff::Backoff;
 use tokio::sync::Semaphore;
 use tokio::time::sleep;
 
@@ -86,7 +87,7 @@ impl Moves {
 
     /// Repeats a job until the catalog no longer asks for it.
     async fn insist(self: &Arc<Self>, term: &Term, job: Job, turns: &Semaphore) {
-        let (mut pause, mut told) = (RETRY_MIN, String::new());
+        let (mut backoff, mut told) = (Backoff::between(RETRY_MIN, RETRY_MAX), String::new());
         loop {
             let (outcome, id) = match &job {
                 Job::Leave(id, to) => (self.depart(term, *id, to, turns).await, Some(*id)),
@@ -114,8 +115,7 @@ impl Moves {
                     _ => {}
                 }
             }
-            sleep(pause).await;
-            pause = (pause * 2).min(RETRY_MAX);
+            sleep(backoff.pause()).await;
         }
     }
 }

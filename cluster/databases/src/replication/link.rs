@@ -7,6 +7,7 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use tidegate_node::status::{Role, State};
+use tidegate_replica::backoff::Backoff;
 
 use super::Replication;
 use crate::local::demand::{Hold, Purpose};
@@ -33,12 +34,11 @@ impl Replication {
                 let Some(url) = &url else {
                     return std::future::pending().await;
                 };
-                let mut pause = RETRY_MIN;
+                let mut backoff = Backoff::between(RETRY_MIN, RETRY_MAX);
                 loop {
                     let Err(error) = self.exchange(url, boot).await;
                     self.unlink(error.message);
-                    tokio::time::sleep(pause).await;
-                    pause = (pause * 2).min(RETRY_MAX);
+                    tokio::time::sleep(backoff.pause()).await;
                 }
             };
             tokio::select! {
