@@ -135,6 +135,21 @@ pub fn words(sql: &str) -> impl Iterator<Item = Word> {
     })
 }
 
+/// Returns a text without the white space and the comments that the engine skips at its start.
+pub fn without_comments(mut sql: &str) -> &str {
+    // Most statements begin with a keyword, which the lexer would look up for nothing.
+    while !sql.as_bytes().first().is_some_and(u8::is_ascii_alphabetic) {
+        let mut lexer = Lexer::new(sql.as_bytes());
+        match lexer.next() {
+            Some(Ok(token)) if token.token_type == T::TK_NONE => {
+                sql = &sql[sql.len() - lexer.remaining().len()..];
+            }
+            _ => break,
+        }
+    }
+    sql
+}
+
 /// True for a token that can be a name: most keywords can, and so can a string.
 fn can_be_name(kind: T) -> bool {
     matches!(

@@ -6,6 +6,7 @@ use std::ops::ControlFlow;
 use lru::LruCache;
 use rustc_hash::FxBuildHasher;
 use tidegate_sql::ErrorCode;
+use tidegate_sql::stored_text::without_comments;
 use turso_core as tc;
 
 use super::kept_queries::Queries;
@@ -134,23 +135,8 @@ pub(super) fn rows_visited(statement: &tc::Statement) -> u64 {
 
 /// The first word of a statement, whatever blanks and comments stand before it.
 pub(super) fn first_word(sql: &str) -> &str {
-    let mut rest = sql;
-    loop {
-        let letters = rest.bytes().take_while(u8::is_ascii_alphabetic).count();
-        if letters > 0 {
-            return &rest[..letters];
-        }
-        let after = if let Some(comment) = rest.strip_prefix("--") {
-            comment.split_once('\n').map_or("", |(_, after)| after)
-        } else if let Some(comment) = rest.strip_prefix("/*") {
-            comment.split_once("*/").map_or("", |(_, after)| after)
-        } else if rest.starts_with(char::is_whitespace) {
-            rest
-        } else {
-            return "";
-        };
-        rest = after.trim_start();
-    }
+    let rest = without_comments(sql);
+    &rest[..rest.bytes().take_while(u8::is_ascii_alphabetic).count()]
 }
 
 /// `written`: the parameters of the client's text, of which the statement is a rewrite.

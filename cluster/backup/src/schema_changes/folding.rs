@@ -6,6 +6,7 @@
 use tidegate_engine::builtins::{DEFINITIONS_TABLE, MYSQL_REBUILD_TABLE, REBUILD_TABLE};
 use tidegate_engine::ddl::DdlEffect;
 use tidegate_engine::names;
+use tidegate_sql::stored_text;
 
 use super::SchemaChange;
 
@@ -37,12 +38,10 @@ pub(super) fn fold(logged: &[SchemaChange]) -> Vec<SchemaChange> {
         {}
         // The copy for a DROP COLUMN is followed by the client's own statement.
         let is_told = |next: &&SchemaChange| {
-            let words = Vec::from_iter(head(&next.sql).map(str::to_ascii_lowercase));
+            let words = Vec::from_iter(head(&next.sql).iter().map(|it| it.to_ascii_lowercase()));
             matches!(&words[..], [_, _, name, verb, ..] if *name == table && verb == "drop")
         };
-        if head(&first.sql).any(|name| name == MYSQL_REBUILD_TABLE)
-            || !logged.peek().is_some_and(is_told)
-        {
+        if names_mysql_copy(&first.sql) || !logged.peek().is_some_and(is_told) {
             folded.push(SchemaChange {
                 sql: format!("ALTER TABLE {}", names::quote(&table)),
                 ..*first
@@ -59,8 +58,7 @@ fn copied_table<'a>(
 ) -> Option<(String, usize)> {
     let copy = match DdlEffect::of(&first.sql).ok()? {
         DdlEffect::CreateTable(copy) => copy,
-        // An unused table is dropped and created, with the copy's name in a comment.
-        DdlEffect::DropTable(table) if head(&first.sql).any(|word| word == MYSQL_REBUILD_TABLE) => {
+        DdlEffect::DropTable(table) if names_mysql_copy(&first.sql) => {
             let (at, next) = rest
                 .enumerate()
                 .find(|(_, step)| !is_of_engine(&step.sql))?;
@@ -91,25 +89,36 @@ fn copied_table<'a>(
 }
 
 /// The first words of a statement, without quotes: its kind, and the names of its object and of an index's table.
-fn head(sql: &str) -> impl Iterator<Item = &str> {
-    let words = sql.split('(').next().unwrap_or_default().split_whitespace();
-    let ends = |word: &&str| {
-        ["AS", "ADD", "RENAME"]
+fn head(sql: &str) -> Vec<String> {
+    let mut head = Vec::new();
+    for word in stored_text::words(sql).map(|(_, place)| &sql[place]) {
+        let is_end = ["(", ";", "AS", "ADD", "RENAME"]
             .iter()
-            .any(|end| names::same(word, end))
-    };
-    let words = words.take_while(move |word| !ends(word)).take(HEAD_WORDS);
-    words.map(|word| word.trim_matches(['"', '`', '\'', ';']))
+            .any(|end| names::same(word, end));
+        match word {
+            // The word before it was the name of a schema.
+            "." => drop(head.pop()),
+            _ if is_end || head.len() == HEAD_WORDS => break,
+            _ => head.push(stored_text::unquoted(word)),
+        }
+    }
+    head
+}
+
+/// An unused table is dropped and created instead of copied. A comment in the DROP TABLE then names the copy.
+fn names_mysql_copy(sql: &str) -> bool {
+    sql.contains(&format!("/* {MYSQL_REBUILD_TABLE} */"))
+        || head(sql).iter().any(|it| it == MYSQL_REBUILD_TABLE)
 }
 
 fn is_of_engine(sql: &str) -> bool {
-    head(sql).any(names::is_internal)
+    head(sql).iter().any(|it| names::is_internal(it))
 }
 
 fn is_internal(sql: &str) -> bool {
     // Only a client drops or alters the table of definitions.
     let creates = sql.starts_with("CREATE");
-    head(sql).any(|name| {
+    head(sql).iter().any(|name| {
         names::is_internal(name)
             || names::is_temporary(name)
             || name.starts_with(MYSQL_TEMPORARY)
@@ -119,13 +128,23 @@ fn is_internal(sql: &str) -> bool {
 }
 
 fn is_index_of(sql: &str, table: &str) -> bool {
-    let words: Vec<&str> = head(sql).collect();
-    matches!(words.as_slice(), ["CREATE", .., "ON", name] if names::same(name, table))
+    matches!(&head(sql)[..], [verb, .., on, name] if verb == "CREATE" && on == "ON" && names::same(name, table))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn quotes_and_comments_mean_what_they_mean_to_the_engine() {
+        assert!(is_index_of(
+            "CREATE UNIQUE INDEX IF NOT EXISTS main.i ON [my (t)](a)",
+            "my (t)"
+        ));
+        assert!(!is_internal("DROP TABLE \"not _tidegate_own\""));
+        assert!(!is_internal("DROP TABLE /* _tidegate_own */ t"));
+        assert!(is_internal("DROP TABLE \"_tidegate_own\";"));
+    }
 
     #[test]
     fn a_table_that_is_made_again_is_listed_as_altered() {

@@ -1,4 +1,7 @@
 //! Splits a script into statements as the `mysql` client does, and holds one at a time.
+//!
+//! The client's rules are not the server's: it has commands and delimiters, and passes MariaDB's versioned comments on. The
+//! server's tokens also need a whole text, and would fail `test_statements_end_where_the_client_ends_them`.
 
 use std::io::{self, BufRead, Read};
 

@@ -13,6 +13,7 @@ use tidegate_engine::statement_gate::temporary::creates_table;
 use tidegate_engine::statement_gate::{BeginKind, Kind, without_byte_order_mark};
 use tidegate_engine::{Rights, StatementOptions};
 use tidegate_node::config::Transactions;
+use tidegate_sql::stored_text::without_comments;
 
 use super::{Session, switches};
 use crate::error::WireError;
@@ -263,19 +264,6 @@ fn value_of<'s>(sql: &'s str, pragma: &str) -> Option<&'s str> {
     let (value, rest) = rest.split_at(ends.into_iter().min()?);
     let is_last = is_blank(without_comments(rest).strip_prefix(closing)?);
     Some(value.trim().trim_matches(['\'', '"'])).filter(|value| is_last && !value.is_empty())
-}
-
-/// Returns a text without the white space and the comments at its start.
-fn without_comments(mut text: &str) -> &str {
-    loop {
-        text = text.trim_start();
-        let end = match text.as_bytes() {
-            [b'-', b'-', ..] => "\n",
-            [b'/', b'*', ..] => "*/",
-            _ => return text,
-        };
-        text = text[2..].split_once(end).map_or("", |(_, rest)| rest);
-    }
 }
 
 /// Returns true for a text of nothing but white space, comments and semicolons.

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::Deserialize;
 use tidegate_databases::migration_text::markers::{Markers, UpPart, may_expect_keys_off};
-use tidegate_databases::migration_text::tokens::{on_one_line, tokens};
+use tidegate_databases::migration_text::tokens::{first_words, on_one_line, tokens};
 use tidegate_databases::migration_text::undoing::is_named_like_undo;
 use tidegate_databases::migration_text::{Format, digits_of};
 use tidegate_engine::statement_gate::{self, Limits};
@@ -60,30 +60,6 @@ fn checksum(text: &str) -> String {
 fn digest(text: &str) -> String {
     let hash = tidegate_access::auth::tokens::hash(text);
     hash.map(|byte| format!("{byte:02x}")).concat()
-}
-
-/// Returns the first words of a statement in lower case, without comments and punctuation.
-pub(super) fn first_words(mut sql: &str) -> Vec<String> {
-    let is_letter = |it: char| it.is_alphanumeric() || it == '_';
-    let mut words = Vec::new();
-    while let Some(first) = sql.chars().next()
-        && words.len() < 4
-    {
-        sql = if let Some(code) = sql.strip_prefix("/*!") {
-            code.trim_start_matches(|it: char| it.is_ascii_digit())
-        } else if sql.starts_with("--") || first == '#' {
-            sql.split_once('\n').map_or("", |it| it.1)
-        } else if sql.starts_with("/*") {
-            sql.split_once("*/").map_or("", |it| it.1)
-        } else if is_letter(first) {
-            let rest = sql.trim_start_matches(is_letter);
-            words.push(sql[..sql.len() - rest.len()].to_ascii_lowercase());
-            rest
-        } else {
-            &sql[first.len_utf8()..]
-        };
-    }
-    words
 }
 
 pub(super) fn verb(sql: &str) -> String {

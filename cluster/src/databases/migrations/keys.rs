@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
+use tidegate_databases::migration_text::tokens::first_words;
 use tidegate_engine::names::quote;
 use tidegate_engine::{Value, request_cost};
 use tidegate_front::error::WireError;
 use tidegate_front::session::Session;
 
-use super::file::{Plan, first_words, is_rollback, pragma_set_by, verb};
+use super::file::{Plan, is_rollback, pragma_set_by, verb};
 use super::history::{query, text, texts};
 use super::{Result, about, refused};
 

@@ -1,5 +1,8 @@
 //! Divides SQL of either dialect into words, strings and comments. It accepts any text, because a file is examined before
 //! it is known which parts are meant to run.
+//!
+//! The lexers of the servers cannot take its place. They skip comments, which hold the markers, and neither takes both
+//! `# --- !Downs` and `--MIGRATE:DOWN` for one. They would fail `test_an_unknown_undo_marker_stops_all_files`.
 
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Kind {
@@ -30,6 +33,14 @@ pub fn tokens(sql: &str, is_mysql: bool) -> impl Iterator<Item = String> {
     })
 }
 
+/// Returns the first words of a statement in lower case, without comments, quotes and punctuation.
+pub fn first_words(sql: &str) -> Vec<String> {
+    let code = pieces(sql, true).filter(|(kind, _)| matches!(kind, Kind::Word | Kind::Text));
+    let words = code.flat_map(|(_, piece)| piece.split(|it| !is_letter(it)));
+    let words = words.filter(|it| !it.is_empty()).take(4);
+    words.map(str::to_ascii_lowercase).collect()
+}
+
 /// Returns a statement on one line, without its comments.
 pub fn on_one_line(sql: &str, is_mysql: bool) -> String {
     let code =
@@ -38,7 +49,6 @@ pub fn on_one_line(sql: &str, is_mysql: bool) -> String {
 }
 
 fn first_piece(sql: &str, is_mysql: bool) -> Option<(Kind, usize)> {
-    let is_letter = |it: char| it.is_alphanumeric() || it == '_';
     let run = |from: usize, fits: &dyn Fn(char) -> bool| {
         sql.len() - sql[from..].trim_start_matches(fits).len()
     };
@@ -69,6 +79,10 @@ fn first_piece(sql: &str, is_mysql: bool) -> Option<(Kind, usize)> {
         first if first.is_whitespace() => (Kind::Space, run(0, &char::is_whitespace)),
         first => (Kind::Sign, first.len_utf8()),
     })
+}
+
+fn is_letter(it: char) -> bool {
+    it.is_alphanumeric() || it == '_'
 }
 
 fn quoted(sql: &str, has_escapes: bool) -> usize {
