@@ -1,7 +1,7 @@
 //! `GET /openapi.json`: the table of routes as an OpenAPI 3.1 document. `docs/openapi.json` is a copy of it.
 //!
-//! The schemas that the rows name are derived from the types of the bodies, except those of Hrana. The suite
-//! `e2e/clients/openapi` fails when an answer has a field that its schema lacks.
+//! The schemas that the rows name are derived from the types of the bodies, except for Hrana's answers. The
+//! suite `e2e/clients/openapi` fails when an answer has a field that its schema lacks.
 
 mod plain;
 mod schemas;
@@ -17,9 +17,9 @@ use tidegate_front::routes::Mount;
 
 /// The document without its paths and schemas.
 const FRAME: &str = include_str!("openapi/frame.json");
-/// The schemas of Hrana and of its errors are written by hand. For speed, its answers go straight into bytes and have
-/// no types. Its requests are read into flat, borrowing types, which leave the checks of kinds and values to later code.
-const HRANA: &str = include_str!("openapi/clients.json");
+/// The schemas of Hrana's answers and errors are written by hand. For speed, they go straight from the engine's values
+/// into bytes, so there is no `serde` type to derive them from.
+const HRANA: &str = include_str!("openapi/hrana_answers.json");
 
 static TEXT: LazyLock<String> = LazyLock::new(|| format!("{:#}\n", document()));
 

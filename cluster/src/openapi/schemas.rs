@@ -7,6 +7,7 @@ use tidegate_control::control::membership::Change;
 use tidegate_control::orders::{Promotion, Told};
 use tidegate_databases::shards::{RebalanceShards, Rebalancing};
 use tidegate_databases::{Done, bodies as named};
+use tidegate_front::hrana::request as hrana;
 use tidegate_node::bodies::{Object, activity, admin, checks, status};
 
 use super::plain;
@@ -30,6 +31,7 @@ pub(super) fn derived() -> impl Iterator<Item = (String, Value)> {
         .with_transform(RecursiveTransform(plain::drop_details));
     let requests = definitions!(
         settings.clone().for_deserialize(),
+        hrana::WireCursor, hrana::WirePipeline, hrana::WireV1Batch, hrana::WireV1Execute,
         Object, Change, Promotion, activity::Kill, checks::Comparison, checks::RepairFrom,
         admin::CompactionLimits, admin::Drain, admin::Forget, admin::Recovery, admin::ScrubOrder, admin::Switchover,
         named::CreateDatabase, named::DropDatabase, named::EraseDatabase, named::ForkDatabase, named::MoveDatabase,

@@ -1,5 +1,6 @@
 //! Conditions of batch steps.
 
+use schemars::JsonSchema;
 use serde::Deserialize;
 use std::borrow::Cow;
 
@@ -23,11 +24,14 @@ pub enum Condition {
     IsAutocommit,
 }
 
-/// A condition as it is on the wire.
-#[derive(Debug, Deserialize)]
+/// Decides whether a step of a batch runs.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[schemars(rename = "Condition")]
 pub struct WireCondition<'a> {
     #[serde(borrow)]
+    #[schemars(extend("enum" = ["ok", "error", "not", "and", "or", "is_autocommit"]))]
     r#type: Cow<'a, str>,
+    /// An earlier step, for `ok` and `error`.
     step: Option<usize>,
     #[serde(borrow)]
     cond: Option<Box<WireCondition<'a>>>,

@@ -2,7 +2,9 @@
 //!
 //! The wire structures are flat, one for all types: serde's tagged enums buffer every value
 //! before they know the type, which costs copies of large values and hides raw numbers.
+//! `/openapi.json` derives their schemas, with their comments as descriptions.
 
+use schemars::JsonSchema;
 use serde::Deserialize;
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -185,11 +187,12 @@ impl Batch {
     }
 }
 
-/// A request as it is on the wire. WebSocket messages add ids beside these fields.
-#[derive(Debug, Deserialize)]
+/// One request for a stream. Its type decides which of the other fields it needs.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[schemars(rename = "StreamRequest")]
 pub struct WireRequest<'a> {
-    /// The type.
     #[serde(borrow)]
+    #[schemars(with = "serde_json::Value", extend("$ref" = "#/components/schemas/RequestType"))]
     pub r#type: Cow<'a, str>,
     #[serde(borrow)]
     stmt: Option<WireStatement<'a>>,
@@ -198,10 +201,13 @@ pub struct WireRequest<'a> {
     sql: Option<String>,
     sql_id: Option<i32>,
     /// Stream of a WebSocket request.
+    #[schemars(skip)]
     pub stream_id: Option<i32>,
     /// Cursor of a WebSocket request.
+    #[schemars(skip)]
     pub cursor_id: Option<i32>,
     /// Entries wanted from a cursor.
+    #[schemars(skip)]
     pub max_count: Option<u32>,
 }
 
@@ -244,33 +250,40 @@ pub fn parse<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Result<T, Malformed> {
     serde_json::from_slice(body).map_err(|e| Malformed(e.to_string()))
 }
 
-#[derive(Deserialize)]
-struct WirePipeline<'a> {
+#[derive(Deserialize, JsonSchema)]
+#[schemars(rename = "Pipeline")]
+pub struct WirePipeline<'a> {
+    /// Continues a stream. Without it, a new stream is opened.
     baton: Option<String>,
     #[serde(borrow)]
     requests: Vec<WireRequest<'a>>,
 }
 
-#[derive(Deserialize)]
-struct WireCursor<'a> {
+#[derive(Deserialize, JsonSchema)]
+#[schemars(rename = "Cursor")]
+pub struct WireCursor<'a> {
     baton: Option<String>,
     #[serde(borrow)]
     batch: WireBatch<'a>,
 }
 
-#[derive(Deserialize)]
-struct WireV1Execute<'a> {
+#[derive(Deserialize, JsonSchema)]
+#[schemars(rename = "Execution")]
+pub struct WireV1Execute<'a> {
     #[serde(borrow)]
     stmt: WireStatement<'a>,
 }
 
-#[derive(Deserialize)]
-struct WireV1Batch<'a> {
+#[derive(Deserialize, JsonSchema)]
+#[schemars(rename = "BatchExecution")]
+pub struct WireV1Batch<'a> {
     #[serde(borrow)]
     batch: WireBatch<'a>,
 }
 
-#[derive(Debug, Deserialize)]
+/// Give either `sql` or `sql_id`.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[schemars(rename = "Statement")]
 struct WireStatement<'a> {
     sql: Option<String>,
     sql_id: Option<i32>,
@@ -281,20 +294,23 @@ struct WireStatement<'a> {
     want_rows: Option<bool>,
 }
 
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, JsonSchema)]
+#[schemars(rename = "NamedArgument")]
 struct WireNamed<'a> {
     name: String,
     #[serde(borrow)]
     value: WireValue<'a>,
 }
 
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, JsonSchema)]
+#[schemars(rename = "Batch")]
 struct WireBatch<'a> {
     #[serde(borrow)]
     steps: Vec<WireStep<'a>>,
 }
 
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, JsonSchema)]
+#[schemars(rename = "Step")]
 struct WireStep<'a> {
     #[serde(borrow)]
     condition: Option<WireCondition<'a>>,

@@ -3,6 +3,7 @@
 use base64::Engine as _;
 use base64::alphabet::STANDARD;
 use base64::engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig};
+use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use std::borrow::Cow;
@@ -17,14 +18,20 @@ const BASE64: GeneralPurpose = GeneralPurpose::new(
         .with_decode_padding_mode(DecodePaddingMode::Indifferent),
 );
 
-/// A value as it is on the wire, not yet checked.
-#[derive(Debug, Deserialize)]
+/// A value of a parameter or of a row.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[schemars(rename = "Value")]
 pub struct WireValue<'a> {
     #[serde(borrow)]
+    #[schemars(extend("enum" = ["null", "integer", "float", "text", "blob"]))]
     r#type: Cow<'a, str>,
+    /// An integer is a string of digits.
     #[serde(borrow)]
+    #[schemars(with = "Option<String>", extend("type" = ["string", "number", "null"]))]
     value: Option<&'a RawValue>,
+    /// The bytes of a blob.
     #[serde(borrow)]
+    #[schemars(with = "Option<String>", extend("type" = "string"))]
     base64: Option<Borrowed<'a>>,
 }
 
