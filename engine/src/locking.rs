@@ -26,7 +26,7 @@ use crate::stored_text::words;
 use crate::value::Value;
 
 /// Begins a transaction that cannot commit once a schema statement has failed. So those need no savepoint, for which the
-/// engine would copy its schema. To an earlier primary it is a plain BEGIN IMMEDIATE.
+/// engine would copy its schema.
 pub const BEGIN_WHOLE: &str = "BEGIN IMMEDIATE TRANSACTION tidegate_whole";
 
 /// This ends the errors of those who wait for the turn, and of those who lose it.

@@ -18,9 +18,6 @@ use tidegate_node::config::units;
 
 type Listed = (Entry, Scope);
 
-/// Nodes before version 0.4.0 refuse a larger file.
-const EARLIER_BYTES_MAX: usize = 1 << 20;
-
 /// What to do.
 #[derive(Subcommand)]
 pub enum TokenCommand {
@@ -190,11 +187,6 @@ impl List {
             .map_err(|why| self.failed(&format!("nothing was changed; {why}")))?;
         let before = fs::metadata(&self.file).ok();
         files::replace(&self.file, text, 0o644).map_err(|error| self.failed(&error))?;
-        if text.len() > EARLIER_BYTES_MAX {
-            eprintln!(
-                "warning: nodes before version 0.4.0 refuse a file above 1 MiB, and keep their old tokens"
-            );
-        }
         if before.is_some_and(|before| before.nlink() > 1) {
             let file = self.file.display();
             eprintln!(

@@ -126,7 +126,7 @@ impl Relay {
         let (code, why) = match status.code() {
             Code::Unimplemented => (
                 "unsupported",
-                format!("{node} runs a version without the dashboard, or has it turned off."),
+                format!("{node} has the dashboard turned off."),
             ),
             Code::FailedPrecondition | Code::PermissionDenied => {
                 ("refused", format!("{node} refused: {}.", status.message()))

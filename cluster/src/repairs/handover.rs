@@ -47,19 +47,8 @@ impl Repairs {
         if let Some(done) = self.ask(source, Question::Lead(scope)).await? {
             return Ok(done);
         }
-        // A primary up to release 0.4.0 cannot order the repair of a stalled replica.
-        let is_stalled = scope.covers(Target::Default) && self.status().stalled.is_some();
-        if is_stalled {
-            self.ask_primary::<()>(Question::Scrub(Target::Default))
-                .await?;
-            self.repair_default(&[]).await;
-        }
         let order = Question::Overwrite(source.to_owned(), scope, BTreeSet::new());
-        let mut done: Repaired = self.ask_primary(order).await?;
-        if is_stalled {
-            done.kept.push(self.kept_by(Target::Default, &self.node()));
-        }
-        Ok(done)
+        self.ask_primary(order).await
     }
 
     /// On the source: becomes the primary, and repairs the others. Returns `None` if the primary has the same rows.

@@ -27,6 +27,7 @@ pub(super) enum Question {
     Agreement(Scope),
     Digest(Target, Option<BTreeSet<String>>),
     Consent(BTreeSet<Target>),
+    /// Only a stalled replica of release 0.5.0 asks this.
     Scrub(Target),
     Lead(Scope),
     HandOver(String),

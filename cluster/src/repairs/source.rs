@@ -116,8 +116,8 @@ impl Repairs {
         })
     }
 
-    /// Repairs these replicas of this primary, or this replica, and waits for the checks that follow.
-    pub(super) async fn repair_default(&self, nodes: &[String]) {
+    /// Repairs these replicas of this primary, and waits for the checks that follow.
+    async fn repair_default(&self, nodes: &[String]) {
         let asked = Instant::now();
         let passes = Passes::of_repair(&self.admin.start_repair(nodes), asked);
         self.await_passes(passes).await;
@@ -140,7 +140,7 @@ impl Repairs {
             .collect()
     }
 
-    pub(super) fn kept_by(&self, target: Target, node: &str) -> Kept {
+    fn kept_by(&self, target: Target, node: &str) -> Kept {
         let dir = match target {
             Target::Default => KEPT_DIR.to_owned(),
             Target::Named(id) => format!("databases/{id}/{KEPT_DIR}"),

@@ -40,9 +40,6 @@ const PING_MAX: Duration = Duration::from_secs(5);
 /// A connection gets no more tunnels than this in its life: HTTP/2 closes one on which very many streams were reset.
 const USES_MAX: usize = 512;
 
-const EARLIER_VERSION: &str =
-    "the primary runs an earlier version of Tidegate, which cannot answer this request: upgrade it";
-
 /// What is spoken in a tunnel.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Protocol {
@@ -159,9 +156,6 @@ impl Tunnels {
                     "{subject}: {}. Nothing was run; try again",
                     status.message()
                 );
-                if status.code() == Code::Unimplemented {
-                    return WireError::new(ErrorCode::Refused, EARLIER_VERSION);
-                }
                 if status.code() == Code::ResourceExhausted {
                     return WireError::new(ErrorCode::Overloaded, why);
                 }

@@ -8,8 +8,8 @@
 //! A follower that was found different asks in the same way, from its own position, for the rows
 //! that differ.
 //!
-//! Whatever speaks against it (no log back to the fork, a schema statement in the way, a source of
-//! an older version) is answered or read as "a snapshot first", which always works.
+//! Whatever speaks against it (no log back to the fork, a schema statement in the way)
+//! is answered or read as "a snapshot first", which always works.
 
 use std::path::Path;
 use std::sync::Arc;

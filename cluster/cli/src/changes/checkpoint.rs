@@ -107,7 +107,6 @@ impl Checkpoint {
             ("generated", state.form.generated),
             ("decimals", state.form.decimals),
         ] {
-            // Earlier releases reject these parameters.
             if is_on {
                 path += &format!("&{name}=true");
             }

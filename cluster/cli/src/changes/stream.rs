@@ -64,7 +64,7 @@ impl Stream {
                         "{name} answered 404: it is a proxy without a route to a node, or not a client port"
                     ),
                     Some(404) => format!(
-                        "{name} has no change feed: it runs an earlier version, or this is not its client port"
+                        "{name} has no change feed: this is not its client port"
                     ),
                     _ => unopened.failure.message,
                 },

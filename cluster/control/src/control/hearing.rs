@@ -26,8 +26,6 @@ pub(super) struct Hearing {
     pub evidence: Evidence,
     /// The members that answered the last probe.
     probed: BTreeSet<MemberId>,
-    /// Releases up to 0.4.0 know no floor, and are not among these.
-    know_floors: BTreeSet<MemberId>,
     /// The floor with which each member has compared its named databases.
     compared: BTreeMap<MemberId, Floor>,
     /// These members may hold a read lease of the old primary until then.
@@ -61,7 +59,6 @@ impl Hearing {
         }
         if let Some(floor) = &word.floor {
             self.evidence.floor.merge(floor);
-            self.know_floors.insert(member);
         }
         if let Some(holding) = &word.holding {
             let report = Report {
@@ -110,7 +107,6 @@ impl Hearing {
         let any_lacks = self.evidence.reports.values().any(|it| it.lacks_named);
         let is_due = |id: &MemberId| {
             !floor.named.is_empty()
-                && self.know_floors.contains(id)
                 && self.evidence.reports.contains_key(id)
                 && self.compared.get(id) != Some(&floor)
                 && (any_lacks || grant.is_some_and(|it| it.in_sync.contains(id)))
@@ -154,11 +150,7 @@ impl Hearing {
         tracing::warn!(epoch, "a member's data was rolled back: {loss}");
         if to == control.id {
             control.rollback.send_replace((epoch, loss));
-        } else if let Some(member) = members
-            .all
-            .get(&to)
-            .filter(|_| self.know_floors.contains(&to))
-        {
+        } else if let Some(member) = members.all.get(&to) {
             let call = WordCall::Loss { epoch, loss };
             let (url, word) = (control.url(member), Word { to, call });
             let told: Result<(), _> = control.parts.links.ask(&url, &word, ANSWER_MAX).await;

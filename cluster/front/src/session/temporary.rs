@@ -96,24 +96,14 @@ impl Session {
         params: Params,
         wants_rows: bool,
     ) -> Result<ResultSet, WireError> {
-        let is_first = self.temporary.is_none();
-        if is_first {
+        if self.temporary.is_none() {
             self.temporary = Some(Box::new(Tables::claim(self.forwarder.as_deref())?));
         }
         let outcome = self
-            .execute_resolved(sql, options, params.clone(), wants_rows, is_first)
+            .execute_resolved(sql, options, params, wants_rows)
             .await;
-        match &outcome {
-            // A member runs an earlier release. Within a transaction the engine has a way of its own for that.
-            Err(error) if is_first && error.code == ErrorCode::Refused && !self.is_autocommit() => {
-                self.temporary = None;
-                self.execute_with(sql, options, params, wants_rows).await
-            }
-            _ => {
-                self.refresh_temporary().await.ok();
-                outcome
-            }
-        }
+        self.refresh_temporary().await.ok();
+        outcome
     }
 
     /// The text to describe for a statement.
@@ -136,12 +126,7 @@ impl Session {
         options: &StatementOptions,
         params: Params,
         wants_rows: bool,
-        is_first: bool,
     ) -> Result<ResultSet, WireError> {
-        // A primary that cannot list them says so before anything is created.
-        if is_first && !self.is_autocommit() {
-            self.list_temporary().await?;
-        }
         if self
             .temporary
             .as_ref()

@@ -353,13 +353,6 @@ impl Definitions {
         }
     }
 
-    /// True when no member can run release 0.1.0, which takes the name of an index from its table and its key: a table
-    /// has a stored form that such a member could not have joined with.
-    pub fn keeps_index_names(&self) -> bool {
-        let mut columns = self.tables().flat_map(|table| &table.columns);
-        columns.any(|column| column.form != Form::Plain)
-    }
-
     /// The rules of a table's text, without the checks that its definition has too. It keeps only those.
     fn rules_beside_checks(&mut self, name: &str, sql: &str) -> Rules {
         let Some(table) = self.tables.get_mut(&name.to_lowercase()).map(Arc::make_mut) else {

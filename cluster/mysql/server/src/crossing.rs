@@ -62,8 +62,7 @@ pub enum Frame {
     Back(State, Option<Progress>),
     /// The connection is over.
     End,
-    /// The client now sends a file, beginning with the packet of this number. An entry node of an earlier release never
-    /// gets this frame, because it does not let its clients offer files.
+    /// The client now sends a file, beginning with the packet of this number.
     File(u8),
 }
 

@@ -247,7 +247,6 @@ impl Prepared {
                 long.clone().map(Bytes).pack(out);
             }
         }
-        // Earlier releases neither send nor read the names.
         Vec::from_iter(self.names.clone()).pack(out);
     }
 
@@ -267,9 +266,7 @@ impl Prepared {
             one.long_bytes = one.long.iter().flatten().map(Vec::len).sum();
             self.bytes += one.long_bytes;
         }
-        if !from.is_over() {
-            self.names = Vec::<(String, u32)>::unpack(from)?.into_iter().collect();
-        }
+        self.names = Vec::<(String, u32)>::unpack(from)?.into_iter().collect();
         self.last = last;
         self.memory.resize(self.bytes).then_some(())
     }

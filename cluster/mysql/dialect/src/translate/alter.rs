@@ -235,9 +235,7 @@ impl Writer<'_> {
         };
         let made = self.add_key(&mut change.new, renamed)?;
         match change.new.keys.last_mut() {
-            Some(renamed)
-                if key.index.is_some() && self.context.definitions.keeps_index_names() =>
-            {
+            Some(renamed) if key.index.is_some() => {
                 (renamed.index, renamed.marker) = (key.index, key.marker);
             }
             _ => change.steps.extend(dropped.into_iter().chain(made)),

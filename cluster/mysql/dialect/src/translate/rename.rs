@@ -3,7 +3,6 @@
 use sqlparser::ast::ObjectName;
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::definition::Table;
-use tidegate_mysql_schema::engine_text::{drop_indexes, index_steps};
 use tidegate_mysql_schema::mark::is_temporary;
 use tidegate_mysql_schema::types::{MysqlError, Place, Plan, Step, unknown_table};
 use tidegate_sql::builtins::MYSQL_REBUILD_TABLE;
@@ -106,7 +105,7 @@ impl Writer<'_> {
         Ok(steps)
     }
 
-    /// The engine cannot rename an index, so it keeps its name unless release 0.1.0 may have to find it.
+    /// The engine cannot rename an index, so each keeps its name.
     fn around_renames(&self, moved: &[Moved], renames: Vec<Step>) -> Vec<Step> {
         let definitions = self.context.definitions;
         let (mut before, mut after) = (vec![definitions_step()], Vec::new());
@@ -123,16 +122,6 @@ impl Writer<'_> {
             let mut own = table.clone();
             own.name.clone_from(name);
             after.push(definition_step(&own));
-            if definitions.keeps_index_names() {
-                continue;
-            }
-            for index in definitions.indexes_of_others(&table.name) {
-                own.keys.retain(|key| Some(key) != index.key_in(table));
-            }
-            own.keys.retain(|key| !key.is_constraint());
-            before.extend(own.keys.iter().flat_map(drop_indexes));
-            definitions.name_indexes(&mut own);
-            after.extend(index_steps(&own));
         }
         [before, renames, after].concat()
     }

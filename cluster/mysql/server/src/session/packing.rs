@@ -13,6 +13,7 @@ pub(crate) struct Settings {
     database: Option<String>,
     was_dropped: bool,
     used: Vec<String>,
+    /// This list is empty. Release 0.5.0 expects it in this place, and does not act on it.
     created: Vec<String>,
     has_lock_timeout: bool,
     enforces_grouping: bool,
@@ -31,7 +32,7 @@ impl Session {
             database: self.database.clone(),
             was_dropped: self.selection.was_dropped,
             used: self.selection.used.clone(),
-            created: self.selection.created.clone(),
+            created: Vec::new(),
             has_lock_timeout: self.has_lock_timeout,
             enforces_grouping: self.enforces_grouping && self.defaults.has_own_mode(),
             last_id: self.history.last_id,
@@ -47,7 +48,6 @@ impl Session {
         self.database = settings.database;
         self.selection.was_dropped = settings.was_dropped;
         self.selection.used = settings.used;
-        self.selection.created = settings.created;
         self.has_lock_timeout = settings.has_lock_timeout;
         self.enforces_grouping = settings.enforces_grouping;
         self.history.last_id = settings.last_id;

@@ -677,19 +677,14 @@ impl Session {
         );
     }
 
-    /// Notes that the database of a CREATE DATABASE exists, or that the one of a DROP DATABASE does not.
-    pub(crate) fn note_ordered(&mut self, name: &str, exists: bool) {
-        match exists {
-            true => remember(&mut self.selection.created, self.root.proper_name(name)),
-            false => self
-                .selection
-                .used
-                .retain(|it| !it.eq_ignore_ascii_case(name)),
-        }
+    /// Notes that the database of a DROP DATABASE no longer exists.
+    pub(crate) fn note_dropped(&mut self, name: &str) {
+        let used = &mut self.selection.used;
+        used.retain(|it| !it.eq_ignore_ascii_case(name));
     }
 
     /// Selects no database any more, if the client has dropped the selected one.
-    pub(crate) fn note_dropped(&mut self, name: &str) {
+    pub(crate) fn forget_used(&mut self, name: &str) {
         let dropped = self.database.take_if(|it| it.eq_ignore_ascii_case(name));
         self.selection.was_dropped |= dropped.is_some();
     }

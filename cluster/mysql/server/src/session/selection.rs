@@ -4,7 +4,7 @@ use tidegate_access::auth::{Role, Scope};
 use tidegate_databases::shards::{Pass, Route};
 use tidegate_front::seats::Seat;
 
-/// A session remembers so many of the databases that it has used, and of those that it has created.
+/// A session remembers so many of the databases that it has used.
 const REMEMBERED_MAX: usize = 64;
 
 /// Where the next statement has to run.
@@ -35,8 +35,6 @@ pub(super) struct Selection {
     pub doubts_routes: bool,
     /// The databases that it has selected or used, with the latest at the end.
     pub used: Vec<String>,
-    /// Nodes of releases up to 0.3.0 let it change its shard only for these, and for those that it has used.
-    pub created: Vec<String>,
 }
 
 impl Selection {
@@ -52,7 +50,6 @@ impl Selection {
             departure: None,
             doubts_routes: false,
             used: Vec::new(),
-            created: Vec::new(),
         }
     }
 

@@ -73,12 +73,11 @@ impl Execution<'_> {
             ),
             false => (self.drop_database(databases, &name).await, errors::BAD_DB),
         };
-        if done
+        let has_failed = done
             .as_ref()
-            .err()
-            .is_none_or(|it| is_conditional && it.is(needless))
-        {
-            self.session.note_ordered(&name, creates);
+            .is_err_and(|it| !(is_conditional && it.is(needless)));
+        if !creates && !has_failed {
+            self.session.forget_used(&name);
         }
         let error = match done {
             Ok(()) => {

@@ -88,19 +88,13 @@ impl Execution<'_> {
                 .map(Duration::from_secs)
                 .or(self.session.variables().usual().table_lock_wait);
         let limit = limit.or(self.session.lock_timeout());
-        match self
+        let answer = self
             .transaction
             .lock_command(self.session, command, limit)
-            .await?
-        {
-            Ok(_) => Ok(()),
-            Err(error) if is_unknown(&error) => {
-                self.transaction
-                    .lock_by_transaction(self.session, writes)
-                    .await
-            }
-            Err(error) => Err(self.session.refusal(&error)),
-        }
+            .await?;
+        answer
+            .map(drop)
+            .map_err(|error| self.session.refusal(&error))
     }
 
     /// The result of the call that this row describes; see [`Step::calls_lock_function`].
@@ -156,15 +150,7 @@ fn refusal_of_named_lock(session: &Session, error: &WireError) -> MysqlError {
         );
         return MysqlError::of(errors::USER_LOCK_DEADLOCK, message);
     }
-    match is_unknown(error) {
-        true => MysqlError::unsupported("named locks while the primary runs an earlier release"),
-        false => session.refusal(error),
-    }
-}
-
-/// How a primary of an earlier release answers a lock command.
-fn is_unknown(error: &WireError) -> bool {
-    error.code == ErrorCode::Refused
+    session.refusal(error)
 }
 
 /// In lower case, as MySQL compares them.

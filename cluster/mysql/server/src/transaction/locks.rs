@@ -37,7 +37,7 @@ impl Transaction {
         self.dropped_locks || self.rows.as_ref().is_some_and(|rows| rows.has_lost_locks())
     }
 
-    /// A transaction stands for the locks, as it must with a primary of an earlier release.
+    /// Lets a transaction stand for the locks.
     pub(crate) async fn lock_by_transaction(
         &mut self,
         session: &Session,

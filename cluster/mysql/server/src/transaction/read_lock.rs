@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use tidegate_engine::ErrorCode;
 use tidegate_engine::locking::LockCommand;
 use tidegate_engine::{Params, ResultSet, Value};
 use tidegate_mysql_dialect::MysqlError;
@@ -33,18 +32,10 @@ impl Transaction {
             return Ok(());
         }
         let limit = (session.variables().usual().table_lock_wait).or(session.lock_timeout());
-        match self
-            .lock_command(session, LockCommand::LockWrites, limit)
+        self.lock_command(session, LockCommand::LockWrites, limit)
             .await?
-        {
-            Ok(_) => self.read_lock = Some(ReadLock::Held),
-            Err(error) if matches!(error.code, ErrorCode::Refused | ErrorCode::Misuse) => {
-                return Err(MysqlError::unsupported(
-                    "FLUSH TABLES WITH READ LOCK while the primary runs an earlier release",
-                ));
-            }
-            Err(error) => return Err(session.refusal(&error)),
-        }
+            .map_err(|error| session.refusal(&error))?;
+        self.read_lock = Some(ReadLock::Held);
         Ok(())
     }
 
