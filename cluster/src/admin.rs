@@ -272,7 +272,9 @@ async fn backup(
             );
             axum::Json(Backup::new(text, Some(base))).into_response()
         }
-        Err(Refused::Now(why)) => told(StatusCode::SERVICE_UNAVAILABLE, why),
+        Err(Refused::Now(why) | Refused::Damaged(why)) => {
+            told(StatusCode::SERVICE_UNAVAILABLE, why)
+        }
         Err(Refused::ByPlace(why)) => told(StatusCode::INTERNAL_SERVER_ERROR, why),
     }
 }

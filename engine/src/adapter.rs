@@ -80,6 +80,7 @@ mod trigger_errors;
 mod uncounted;
 mod undo;
 mod verified;
+mod violations;
 mod watch;
 mod watched_file;
 

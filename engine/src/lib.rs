@@ -102,7 +102,7 @@ pub use tidegate_sql::forms::fingerprint as keys_fingerprint;
 pub use tidegate_sql::markers::with_defaults;
 use tidegate_sql::stored_text;
 pub use tidegate_sql::stored_text::carried::declared as declared_sql;
-pub use tidegate_sql::{ErrorCode, Missing, ddl, error, names, statement_options, value};
+pub use tidegate_sql::{ErrorCode, ddl, error, names, sentences, statement_options, value};
 
 pub use batch::Batch;
 pub use batch::apply::{Applied, Applier};

@@ -20,7 +20,8 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
-use tidegate_sql::{ErrorCode, Missing};
+use tidegate_sql::ErrorCode;
+use tidegate_sql::sentences::Mistake;
 use tokio::sync::oneshot;
 use tokio::task::coop::consume_budget;
 
@@ -685,7 +686,7 @@ impl Session {
             let statement = self.statement(inspected, options.report, params.clone(), want_rows)?;
             let outcome = self.read(statement).await;
             let has_lost_index = matches!(&outcome, Err(Error::Sql { message, .. })
-                if Missing::Table.named_in(message).is_some_and(|it| it.contains(WORDS_PREFIX)) && !sql.contains(WORDS_PREFIX));
+                if matches!(Mistake::of(message), Mistake::NoTable(it) if it.contains(WORDS_PREFIX)) && !sql.contains(WORDS_PREFIX));
             if !has_lost_index || Instant::now() >= deadline {
                 return outcome;
             }

@@ -41,8 +41,19 @@ const TURN_WAIT_MAX: Duration = Duration::from_secs(5);
 pub enum Refused {
     /// This node cannot make one at the moment.
     Now(String),
+    /// This node's copy is damaged.
+    Damaged(String),
     /// The place does not take it.
     ByPlace(String),
+}
+
+impl Refused {
+    fn of(cause: &tidegate_engine::Error, why: String) -> Self {
+        match soundness::is_refusal(cause) {
+            true => Self::Damaged(why),
+            false => Self::Now(why),
+        }
+    }
 }
 
 /// Takes a backup, and streams it as the response.
@@ -95,7 +106,7 @@ async fn stream_for(
     require_fit(status, purpose)?;
     // A condition may begin or end while the pages are read.
     let before = warning(purpose, slot, status);
-    let (permit, reading) = take(slot, purpose).await?;
+    let (permit, reading) = take(slot, purpose).await?.map_err(|it| unread(&it))?;
     let warning = before.or_else(|| warning(purpose, slot, status));
     let base = Base::new(&Maker::of(status), &reading, "").map_err(Error::Failed)?;
     let snapshot = reading
@@ -165,10 +176,11 @@ pub async fn put(
         let sound = slot
             .get()
             .map_or(Ok(()), |it| soundness::permit(it.store(), Purpose::Backup));
-        sound.map_err(|error| Refused::Now(error.to_string()))?;
+        sound.map_err(|error| Refused::of(&error, error.to_string()))?;
         let (permit, reading) = take(&slot, Purpose::Backup)
             .await
-            .map_err(|error| Refused::Now(error.into()))?;
+            .map_err(|error| Refused::Now(error.into()))?
+            .map_err(|error| Refused::of(&error, unread(&error).into()))?;
         let writing = off_thread(move || {
             let _permit = permit;
             folder.write_base(COPIES, &maker, &reading, "")
@@ -235,11 +247,11 @@ fn read_checked(
     Ok(reading)
 }
 
-/// Reads pages and rows of what is committed now.
+/// Reads pages and rows of what is committed now. The outer error tells why the reading could not begin.
 async fn take(
     slot: &EngineSlot,
     purpose: Purpose,
-) -> Result<(SemaphorePermit<'static>, Reading), Error> {
+) -> Result<tidegate_engine::Result<(SemaphorePermit<'static>, Reading)>, Error> {
     let unavailable = |why: &str| Error::Unavailable(why.to_owned());
     let Ok(Ok(permit)) = tokio::time::timeout(TURN_WAIT_MAX, ONE_AT_A_TIME.acquire()).await else {
         return Err(unavailable(
@@ -253,7 +265,9 @@ async fn take(
     // It goes on if the client leaves, so it holds the permit.
     let taking = move || read_checked(&engine, &open, purpose).map(|reading| (permit, reading));
     let taken = tokio::task::spawn_blocking(taking).await;
-    taken
-        .map_err(Error::failed)?
-        .map_err(|error| Error::failed(error).within("the backup failed"))
+    taken.map_err(Error::failed)
+}
+
+fn unread(error: &tidegate_engine::Error) -> Error {
+    Error::failed(error).within("the backup failed")
 }

@@ -9,6 +9,7 @@ use tidegate_node::mounted::EngineSlot;
 
 /// The word in the alarm `backup` for a node whose own copy is the obstacle.
 pub const COPY_DAMAGED: &str = "copy_damaged";
+const REASON: &str = "damaged";
 
 /// Works like [`Store::permit`], but tells of damage in the words of the alarm.
 pub(crate) fn permit(store: &Store, purpose: Purpose) -> Result<()> {
@@ -32,5 +33,9 @@ pub(crate) fn refusal(why: &str) -> Error {
     let message = format!(
         "{COPY_DAMAGED}: this node takes no backup of its copy ({why}): run `tidegate scrub` on it, and follow the advice"
     );
-    Error::refused("damaged", message)
+    Error::refused(REASON, message)
+}
+
+pub(crate) fn is_refusal(error: &Error) -> bool {
+    matches!(error, Error::Refused { reason: REASON, .. })
 }

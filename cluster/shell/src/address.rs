@@ -313,11 +313,27 @@ impl Node {
 
     /// Gives a node an order: `POST /admin/v1/…`. Status and JSON of the answer.
     pub async fn order(&self, what: &str, body: &Value) -> Result<(u16, Value), Failure> {
+        self.try_order(what, body).await.map_err(|it| it.failure)
+    }
+
+    /// Works like [`Self::order`], but also tells who has refused the request.
+    pub async fn try_order(&self, what: &str, body: &Value) -> Result<(u16, Value), Unopened> {
         let path = format!("/admin/v1/{what}");
-        let (status, text) = self.post(&path, body.to_string()).await?;
-        let answer = serde_json::from_str(&text)
-            .map_err(|_| Failure::usage(self.unexpected("", status, &text)))?;
-        Ok((status, answer))
+        let answer = self.http.ask(&path, Some(body.to_string())).await;
+        let seen = answer.as_ref().ok();
+        let status = seen.map(|(status, _)| *status);
+        let is_from_node =
+            seen.is_some_and(|(status, text)| proxy::explain(*status, text).is_none());
+        let read = self.told(answer).and_then(|(status, text)| {
+            let answer = serde_json::from_str(&text)
+                .map_err(|_| Failure::usage(self.unexpected("", status, &text)))?;
+            Ok((status, answer))
+        });
+        read.map_err(|failure| Unopened {
+            status,
+            is_from_node,
+            failure,
+        })
     }
 
     /// Stops a statement or ends a session. With `statement`, no later statement of the session is stopped.

@@ -4,6 +4,7 @@
 //! NOT NULL in the updates that `null_conflicts` describes. Where no rewrite gives SQLite's meaning, the statement runs as it is: its
 //! result is right unless a row meets the clause. It has then been undone, and its error becomes a refusal.
 
+use tidegate_sql::sentences::Rule;
 use turso_parser::ast::*;
 
 use super::constraints::Violation;
@@ -88,9 +89,9 @@ impl SchemaFacts {
         let columns: Vec<String> = violation.columns.iter().map(|name| key(name)).collect();
         let is_key = |at: &usize| columns.iter().all(|c| table.keys[*at].contains(c));
         let mut null_conflicts = table.null_conflicts.iter();
-        let event = match violation.constraint {
-            "UNIQUE" => Event::Insert,
-            "NOT NULL" if null_conflicts.any(|it| columns.contains(&it.column)) => Event::Update,
+        let event = match violation.rule {
+            Rule::Unique => Event::Insert,
+            Rule::NotNull if null_conflicts.any(|it| columns.contains(&it.column)) => Event::Update,
             _ => return None,
         };
         let mut statement = parse(sql).ok()?;

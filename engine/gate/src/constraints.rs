@@ -5,6 +5,7 @@
 //! writes it.
 
 use tidegate_sql::ErrorCode;
+use tidegate_sql::sentences::{Mistake, Rule};
 
 use super::schema_facts::{SchemaFacts, TableFacts};
 use super::search::{INTEGER_IDS, ONLY_INSERTS};
@@ -14,8 +15,7 @@ use crate::names;
 
 /// What the engine's error says of a constraint.
 pub(super) struct Violation<'a> {
-    /// `UNIQUE` or `NOT NULL`.
-    pub constraint: &'a str,
+    pub rule: Rule,
     pub table: &'a TableFacts,
     /// As they were declared.
     pub columns: Vec<&'a String>,
@@ -31,7 +31,9 @@ impl<'a> Violation<'a> {
     }
 
     fn named_by(facts: &'a SchemaFacts, message: &'a str) -> Option<Self> {
-        let (constraint, place) = message.split_once(" constraint failed: ")?;
+        let Mistake::Violation { rule, place } = Mistake::of(message) else {
+            return None;
+        };
         // A name may hold a dot.
         let mut dots = place.match_indices('.');
         let (table, columns) = dots.find_map(|(dot, _)| {
@@ -44,7 +46,7 @@ impl<'a> Violation<'a> {
             declared.find(|declared| names::same(declared, column))
         });
         Some(Self {
-            constraint,
+            rule,
             table,
             columns: columns.collect::<Option<_>>()?,
         })
@@ -71,7 +73,7 @@ impl SchemaFacts {
             *code = own;
         }
         let worded = Violation::of(self, &error)
-            .map(|it| format!("{} constraint failed: {}", it.constraint, it.place()));
+            .map(|it| format!("{} constraint failed: {}", it.rule.keyword(), it.place()));
         if let (Error::Sql { message, .. }, Some(worded)) = (&mut error, worded) {
             *message = worded;
         }
@@ -87,7 +89,10 @@ impl SchemaFacts {
     /// Returns the code for a duplicate of the primary key or of the row id. The engine has one code for all keys.
     fn code_of_key(&self, message: &str) -> Option<ErrorCode> {
         let Some(Violation { table, columns, .. }) = Violation::named_by(self, message) else {
-            let name = message.split_once(" failed: ")?.1.strip_suffix(".rowid")?;
+            let Mistake::Violation { place, .. } = Mistake::of(message) else {
+                return None;
+            };
+            let name = place.strip_suffix(".rowid")?;
             return self.table(name).map(|_| ErrorCode::RowId);
         };
         let is_violated = |key: &[String]| {
@@ -103,12 +108,18 @@ impl SchemaFacts {
 /// Code and message of an error that is undone like a constraint's, and has a code of its own in SQLite.
 fn misnamed(code: ErrorCode, message: &str) -> Option<(ErrorCode, &str)> {
     const MISMATCH: (ErrorCode, &str) = (ErrorCode::Mismatch, "datatype mismatch");
-    match message.strip_prefix("CHECK constraint failed: ") {
-        Some(ONLY_INSERTS) => Some((ErrorCode::Error, ONLY_INSERTS)),
-        Some(INTEGER_IDS) => Some(MISMATCH),
+    match Mistake::of(message) {
+        Mistake::Violation {
+            rule: Rule::Check,
+            place,
+        } => match place {
+            ONLY_INSERTS => Some((ErrorCode::Error, ONLY_INSERTS)),
+            INTEGER_IDS => Some(MISMATCH),
+            _ => None,
+        },
         _ if code != ErrorCode::Constraint => None,
-        _ if message == MISMATCH.1 => Some(MISMATCH),
-        _ if message.starts_with("cannot store ") => Some((ErrorCode::Datatype, message)),
+        Mistake::RowIdType => Some(MISMATCH),
+        Mistake::ColumnType => Some((ErrorCode::Datatype, message)),
         _ => None,
     }
 }

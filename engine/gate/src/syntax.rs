@@ -1,5 +1,6 @@
 //! Syntax errors in SQLite's words, with the place where they are.
 
+use tidegate_sql::sentences::Mistake;
 use turso_parser::error::Error as ParserError;
 
 use crate::error::Error;
@@ -58,7 +59,7 @@ pub(super) fn parser_error(before: &str, sql: &str, error: &ParserError) -> Erro
 
 /// True when the parser found an expression deeper than it takes.
 pub(super) fn is_too_deep(error: &Error) -> bool {
-    matches!(error, Error::Sql { message, .. } if message.contains("maximum depth"))
+    matches!(error, Error::Sql { message, .. } if Mistake::of(message) == Mistake::TooDeep)
 }
 
 /// The same error with a way around.

@@ -5,6 +5,7 @@
 //! | module | what |
 //! |---|---|
 //! | [`value`], [`statement_options`], [`error`] | what statements take and return |
+//! | [`sentences`] | what the engine's messages mean |
 //! | [`names`], [`builtins`] | quoting, and the names that Tidegate reserves |
 //! | [`shape`], [`columns`], [`rules`], [`defaults`], [`forms`], [`markers`] | a table as its CREATE TABLE describes it |
 //! | [`affinity`], [`volatility`] | what the names of types and of functions imply |
@@ -23,10 +24,10 @@ pub mod error;
 mod error_code;
 pub mod forms;
 pub mod markers;
-mod missing;
 pub mod names;
 pub mod rules;
 pub mod schema_rows;
+pub mod sentences;
 pub mod shape;
 pub mod shared_map;
 pub mod statement_options;
@@ -37,7 +38,6 @@ pub mod written;
 
 pub use error::{Error, Result};
 pub use error_code::ErrorCode;
-pub use missing::Missing;
 pub use value::{Value, ValueRef};
 
 /// Stacks of threads that run SQL: the engine recurses over what it parses.

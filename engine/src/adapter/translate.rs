@@ -3,9 +3,9 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use tidegate_sql::ErrorCode;
-use tidegate_sql::forms;
 use turso_core as tc;
 
+use super::violations::violation_of_columns;
 use crate::error::{Error, Result};
 use crate::reserve;
 use crate::statement_gate::refusals;
@@ -69,7 +69,7 @@ pub(super) fn from_core_error(error: tc::LimboError) -> Error {
         .unwrap_or(&message)
         .to_owned();
     let message = match message.starts_with("UNIQUE constraint") {
-        true => forms::violation_of_columns(&message).unwrap_or(message),
+        true => violation_of_columns(&message).unwrap_or(message),
         false => message,
     };
     match error {

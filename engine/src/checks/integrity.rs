@@ -9,11 +9,10 @@
 
 use crate::adapter::Reads;
 use crate::error::Result;
+use crate::sentences::Flaw;
 
 /// Problems that one check reports at most.
 const PROBLEMS_MAX: usize = 100;
-/// The engine's check gives only sentences. These mark the problems that are no damage.
-const HARMLESS: [&str; 3] = ["never used", "NULL value in", "CHECK constraint failed in"];
 
 /// What a check found.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -47,7 +46,7 @@ pub fn check(source: &mut impl Reads) -> Result<Integrity> {
 /// Does the same, but leaves out rows that break a rule and pages without an owner, which all copies may share. A copy is
 /// judged alike where it is made and where it arrives.
 pub(crate) fn check_for_damage(source: &mut impl Reads) -> Result<Integrity> {
-    let is_damage = |line: &str| is_problem(line) && !HARMLESS.iter().any(|it| line.contains(it));
+    let is_damage = |line: &str| is_problem(line) && Flaw::of(line) == Flaw::Other;
     let mut found = check(source)?;
     let is_cut_off = found.problems.len() >= PROBLEMS_MAX;
     found.problems.retain(|it| is_damage(it));

@@ -9,6 +9,7 @@ use crate::ddl::fold;
 use crate::error::{Error, Result};
 use crate::known_names::Names;
 use crate::names::{META_TABLE, NAMES_TABLE};
+use crate::sentences::Mistake;
 use crate::stored_text::{layout, print};
 use crate::value::Value;
 
@@ -195,7 +196,9 @@ impl Names {
 /// takes the names from the texts.
 pub(super) fn unless_absent(outcome: Result<()>) -> Result<()> {
     match outcome {
-        Err(Error::Sql { message, .. }) if message.ends_with(NAMES_TABLE) => Ok(()),
+        Err(Error::Sql { message, .. }) if matches!(Mistake::of(&message), Mistake::NoTable(it) if it.ends_with(NAMES_TABLE)) => {
+            Ok(())
+        }
         outcome => outcome,
     }
 }

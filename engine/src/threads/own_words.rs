@@ -7,7 +7,7 @@ use crate::adapter::Connection;
 use crate::error::{Error, Result};
 use crate::opaque::Opaque;
 use crate::statement_gate::{QuotedWords, Quoting, SchemaFacts};
-use tidegate_sql::Missing;
+use tidegate_sql::sentences::Mistake;
 
 /// What is known of the words of one text under one schema.
 pub(crate) struct OwnWords {
@@ -71,7 +71,7 @@ pub(super) fn first_string(
     let Some(message) = mistake(connection, words, facts, |_| true)? else {
         return Ok(None);
     };
-    if let Some(name) = Missing::Column.named_in(&message) {
+    if let Mistake::NoColumn(name) = Mistake::of(&message) {
         let is_named = |word: &&String| {
             let in_backticks = format!("`{}`", word.replace('`', "``"));
             name.eq_ignore_ascii_case(word) || name.eq_ignore_ascii_case(&in_backticks)

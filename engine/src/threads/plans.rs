@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use parking_lot::Mutex;
-use tidegate_sql::Missing;
+use tidegate_sql::sentences::Mistake;
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::adapter::{Connection, recording};
@@ -85,7 +85,7 @@ impl Plans {
         let outcome = match run(connection, planned.as_deref().unwrap_or(sql)) {
             // The index was dropped after the statement had been inspected. Nothing has run yet.
             Err(Error::Sql { message, .. })
-                if planned.is_some() && Missing::Index.is_in(&message) =>
+                if planned.is_some() && Mistake::of(&message) == Mistake::NoIndex =>
             {
                 run(connection, sql)
             }

@@ -63,9 +63,7 @@ impl Stream {
                     Some(404) if is_patient && !unopened.is_from_node => format!(
                         "{name} answered 404: it is a proxy without a route to a node, or not a client port"
                     ),
-                    Some(404) => format!(
-                        "{name} has no change feed: this is not its client port"
-                    ),
+                    Some(404) => format!("{name} has no change feed: this is not its client port"),
                     _ => unopened.failure.message,
                 },
                 is_permanent: matches!(unopened.status, Some(200..=407))

@@ -129,7 +129,7 @@ impl MigrateArgs {
 async fn send(node: &Node, name: &str, body: &Value) -> Result<Value, Failure> {
     let mut first_failure = None;
     loop {
-        let message = match node.order("databases/migrate", body).await {
+        let message = match node.try_order("databases/migrate", body).await {
             Ok((_, answer))
                 if answer["retryable"] == true
                     || matches!(
@@ -140,8 +140,10 @@ async fn send(node: &Node, name: &str, body: &Value) -> Result<Value, Failure> {
                 answer["message"].as_str().unwrap_or_default().to_owned()
             }
             Ok(answer) => return judge(answer),
-            Err(failure) if failure.message.contains("--token-file") => return Err(failure),
-            Err(failure) => failure.message,
+            Err(denied) if denied.is_from_node && matches!(denied.status, Some(401 | 403)) => {
+                return Err(denied.failure);
+            }
+            Err(other) => other.failure.message,
         };
         if first_failure.is_none() {
             eprintln!("{name}: {message} (retrying)");

@@ -30,15 +30,14 @@ impl Archives {
         let ids: Vec<Id> = self.host.view().live.values().copied().collect();
         let mut faulty = Vec::new();
         for id in ids.iter().chain([&Id::CATALOG]) {
-            match self.back_up_one(config, *id).await {
-                // One faulty copy does not cost the other databases their backups.
-                Err(Refused::Now(why))
-                    if self.host.has_fault(*id) || why.contains(COPY_DAMAGED) =>
-                {
-                    faulty.push(format!("database `{}`: {why}", self.host.view().label(*id)));
-                }
-                outcome => outcome?,
-            }
+            // One faulty copy does not cost the other databases their backups.
+            let why = match self.back_up_one(config, *id).await {
+                Ok(()) => continue,
+                Err(Refused::Damaged(why)) => why,
+                Err(Refused::Now(why)) if self.host.has_fault(*id) => why,
+                Err(other) => return Err(other),
+            };
+            faulty.push(format!("database `{}`: {why}", self.host.view().label(*id)));
         }
         match faulty.first() {
             Some(first) => Err(Refused::Now(format!(
@@ -50,6 +49,8 @@ impl Archives {
     }
 
     async fn back_up_one(&self, config: &BackupConfig, id: Id) -> Result<(), Refused> {
+        self.require_undamaged(id)
+            .map_err(|error| Refused::Damaged(error.message))?;
         let opened = self.open_current(id).await;
         let (slot, status, _open) = opened.map_err(|error| Refused::Now(error.message))?;
         let (to, access) = (named::place(&config.to), config.access.clone());

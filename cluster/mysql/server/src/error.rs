@@ -9,6 +9,7 @@
 
 use tidegate_engine::Cause;
 use tidegate_engine::ErrorCode;
+use tidegate_engine::sentences::Mistake;
 use tidegate_front::error::WireError;
 use tidegate_mysql_dialect::{MysqlError, called};
 use tidegate_mysql_functions::errors;
@@ -113,35 +114,34 @@ pub fn refusal(error: &WireError, database: &str) -> MysqlError {
     let said = |code: errors::Code, text: &str| MysqlError::of(code, format!("{text} ({ours})"));
     let deadlock = "Deadlock found when trying to get lock; try restarting transaction";
     let timeout = "Lock wait timeout exceeded; try restarting transaction";
+    let mistake = Mistake::of(ours);
+    let place = match mistake {
+        Mistake::Violation { place, .. } => place,
+        _ => ours,
+    };
     match error.code {
-        ErrorCode::Unique | ErrorCode::PrimaryKey | ErrorCode::RowId => {
-            let key = ours.rsplit(": ").next().unwrap_or(ours);
-            said(
-                errors::DUP_ENTRY,
-                &format!("Duplicate entry for key '{}'", one_key(key)),
-            )
-        }
+        ErrorCode::Unique | ErrorCode::PrimaryKey | ErrorCode::RowId => said(
+            errors::DUP_ENTRY,
+            &format!("Duplicate entry for key '{}'", one_key(place)),
+        ),
         ErrorCode::NotNull => {
-            let column = ours.rsplit('.').next().unwrap_or(ours);
+            let column = place.rsplit('.').next().unwrap_or(place);
             MysqlError::of(
                 errors::BAD_NULL,
                 format!("Column '{column}' cannot be null"),
             )
         }
-        _ if ours.starts_with("foreign key mismatch") => MysqlError::unsupported(&format!(
+        _ if mistake == Mistake::UnfitParentKey => MysqlError::unsupported(&format!(
             "a foreign key to columns that are not a unique key: add one on exactly those columns ({ours})"
         )),
         ErrorCode::ForeignKey => said(
             errors::NO_REFERENCED_ROW,
             "Cannot add or update a child row: a foreign key constraint fails",
         ),
-        ErrorCode::Check => {
-            let name = ours.split_once("failed: ").map_or(ours, |(_, name)| name);
-            MysqlError::of(
-                errors::CHECK_CONSTRAINT_VIOLATED,
-                format!("Check constraint '{name}' is violated."),
-            )
-        }
+        ErrorCode::Check => MysqlError::of(
+            errors::CHECK_CONSTRAINT_VIOLATED,
+            format!("Check constraint '{place}' is violated."),
+        ),
         // The word is all that tells it from a failure with the same number.
         ErrorCode::Indeterminate if !ours.contains("indeterminate") => {
             MysqlError::of(errors::UNKNOWN_ERROR, format!("indeterminate: {ours}"))
@@ -173,11 +173,11 @@ pub fn refusal(error: &WireError, database: &str) -> MysqlError {
             errors::QUERY_TIMEOUT,
             "Query execution was interrupted, maximum statement execution time exceeded",
         ),
-        _ if ours == "integer overflow" => {
+        _ if mistake == Mistake::IntegerOverflow => {
             said(errors::DATA_OUT_OF_RANGE, "BIGINT value is out of range")
         }
         ErrorCode::Full => said(errors::RECORD_FILE_FULL, "The table is full"),
-        code if code.is_of_sqlite() => of_statement(ours, database),
+        code if code.is_of_sqlite() => of_statement(mistake, ours, database),
         _ => MysqlError::of(errors::UNKNOWN_ERROR, ours),
     }
 }
@@ -192,67 +192,62 @@ fn one_key(columns: &str) -> String {
     names.fold(format!("{table}.{first}"), |key, name| key + "_" + name)
 }
 
-/// What is wrong with the statement itself, in the engine's words.
-fn of_statement(ours: &str, database: &str) -> MysqlError {
-    let behind = |words: &str| {
-        let (_, rest) = ours.split_once(words)?;
-        let end = rest.find([' ', ',', ')']).unwrap_or(rest.len());
-        Some(rest[..end].trim_matches(['"', '`', '\'', ':']))
-    };
-    if let Some(table) = behind("no such table: ") {
-        let table = called(table.strip_prefix("main.").unwrap_or(table));
-        return MysqlError::of(
-            errors::NO_SUCH_TABLE,
-            format!("Table '{database}.{table}' doesn't exist"),
-        );
-    }
-    if let Some(column) = behind("no such column: ").or_else(|| behind("has no column named ")) {
-        return MysqlError::of(
+/// Translates what is wrong with the statement itself.
+fn of_statement(mistake: Mistake<'_>, ours: &str, database: &str) -> MysqlError {
+    let (code, text) = match mistake {
+        Mistake::NoTable(name) => {
+            let table = bare(name);
+            let table = called(table.strip_prefix("main.").unwrap_or(table));
+            (
+                errors::NO_SUCH_TABLE,
+                format!("Table '{database}.{table}' doesn't exist"),
+            )
+        }
+        Mistake::NoColumn(name) | Mistake::NoTargetColumn(name) => (
             errors::BAD_FIELD,
-            format!("Unknown column '{column}' in 'field list'"),
-        );
-    }
-    if let Some(column) = behind("ambiguous column name: ") {
-        return MysqlError::of(
+            format!("Unknown column '{}' in 'field list'", bare(name)),
+        ),
+        Mistake::AmbiguousColumn(name) => (
             errors::NON_UNIQ,
-            format!("Column '{column}' in field list is ambiguous"),
-        );
-    }
-    if let Some(function) = behind("no such function: ") {
-        return MysqlError::of(
+            format!("Column '{}' in field list is ambiguous", bare(name)),
+        ),
+        Mistake::NoFunction(name) => (
             errors::SP_DOES_NOT_EXIST,
-            format!("FUNCTION {database}.{function} does not exist"),
-        );
-    }
-    if let Some((name, _)) = ours.split_once(" already exists") {
-        let name = name
-            .rsplit(' ')
-            .next()
-            .unwrap_or(name)
-            .trim_matches(['"', '`']);
-        let (code, text) = match ours.contains("index") {
-            true => (errors::DUP_KEYNAME, format!("Duplicate key name '{name}'")),
-            false => (
-                errors::TABLE_EXISTS,
-                format!("Table '{name}' already exists"),
-            ),
-        };
-        return MysqlError::of(code, text);
-    }
-    if ours.starts_with("misuse of aggregate") {
-        return MysqlError::of(
+            format!("FUNCTION {database}.{} does not exist", bare(name)),
+        ),
+        Mistake::IndexExists(name) => (
+            errors::DUP_KEYNAME,
+            format!("Duplicate key name '{}'", bare(name)),
+        ),
+        Mistake::TableExists(name) => (
+            errors::TABLE_EXISTS,
+            format!("Table '{}' already exists", bare(name)),
+        ),
+        Mistake::MisusedAggregate => (
             errors::INVALID_GROUP_FUNC_USE,
-            "Invalid use of group function",
-        );
-    }
-    if ours.contains("not supported") {
-        return MysqlError::unsupported(&format!("this statement ({ours})"));
-    }
-    if ours.contains("syntax error") {
-        let message = format!("You have an error in your SQL syntax ({ours})");
-        return MysqlError::of(errors::PARSE_ERROR, message);
-    }
-    MysqlError::of(errors::UNKNOWN_ERROR, ours)
+            "Invalid use of group function".to_owned(),
+        ),
+        Mistake::Syntax => (
+            errors::PARSE_ERROR,
+            format!("You have an error in your SQL syntax ({ours})"),
+        ),
+        Mistake::TriggerLacksTable(name) => {
+            return MysqlError::unsupported(&format!(
+                "this ALTER TABLE beside the SQLite trigger '{name}': drop the trigger, and create it again afterwards ({ours})"
+            ));
+        }
+        Mistake::Unsupported => {
+            return MysqlError::unsupported(&format!("this statement ({ours})"));
+        }
+        _ => (errors::UNKNOWN_ERROR, ours.to_owned()),
+    };
+    MysqlError::of(code, text)
+}
+
+/// Returns the name with which a text begins, without its quotes.
+fn bare(text: &str) -> &str {
+    let end = text.find([' ', ',', ')']).unwrap_or(text.len());
+    text[..end].trim_matches(['"', '`', '\'', ':'])
 }
 
 /// What it hears until it says ROLLBACK.

@@ -11,9 +11,9 @@ use std::time::Duration;
 
 use lru::LruCache;
 use parking_lot::{Mutex, MutexGuard};
-use tidegate_engine::Missing;
 use tidegate_engine::functions::fit::{ColumnLimit, Fit};
 use tidegate_engine::schema::SchemaState;
+use tidegate_engine::sentences::Mistake;
 use tidegate_engine::{Engine, Params, PlanShare, Value};
 use tidegate_front::error::WireError;
 use tidegate_front::session::Session as RowSession;
@@ -413,9 +413,10 @@ async fn read_definitions(
     match session.execute(&sql, Params::default(), true).await {
         Ok(own) => Ok(own.rows),
         Err(error)
-            if [Missing::Table, Missing::Column]
-                .iter()
-                .any(|it| it.is_in(&error.message)) =>
+            if matches!(
+                Mistake::of(&error.message),
+                Mistake::NoTable(_) | Mistake::NoColumn(_)
+            ) =>
         {
             Ok(Vec::new())
         }

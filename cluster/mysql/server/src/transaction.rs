@@ -25,10 +25,10 @@ mod temporary;
 
 use std::sync::Arc;
 use tidegate_databases::Id;
-use tidegate_engine::Missing;
 use tidegate_engine::StatementOptions;
 use tidegate_engine::locking::Isolation;
 use tidegate_engine::memory::Reservation;
+use tidegate_engine::sentences::Mistake;
 use tidegate_engine::session::SessionState;
 use tidegate_engine::{Seq, names};
 use tidegate_front::session::Session as RowSession;
@@ -439,9 +439,9 @@ impl Transaction {
         let ran = self
             .run(session, &format!("{words} {}", names::quote(name)))
             .await;
-        ran.map_err(|refusal| match Missing::Savepoint.is_in(&refusal.message) {
-            true => no_savepoint(name),
-            false => refusal,
+        ran.map_err(|refusal| match Mistake::of(&refusal.message) {
+            Mistake::NoSavepoint => no_savepoint(name),
+            _ => refusal,
         })?;
         match words {
             "SAVEPOINT" | "RELEASE" => Ok(()),

@@ -10,6 +10,8 @@ use encoding_rs::Encoding;
 use tidegate_engine::Value;
 use tidegate_engine::names::quote;
 
+use tidegate_engine::sentences::{Mistake, Rule};
+
 use super::client::{Call, Refusal};
 use super::columns::Column;
 use super::csv::Complaint;
@@ -160,10 +162,16 @@ fn calls(sheet: &mut Sheet<'_>, insert: &str) -> Result<(Vec<usize>, Vec<Call>),
 
 /// What helps where an empty field of a text column was NULL and may not be.
 fn help(message: &str, columns: &[Column]) -> &'static str {
-    let is_about = |column: &Column| message.ends_with(&format!(".{}", column.name));
-    let column = columns.iter().find(|column| is_about(column));
-    match column {
-        Some(column) if message.starts_with("NOT NULL") && !column.is_number => {
+    let Mistake::Violation {
+        rule: Rule::NotNull,
+        place,
+    } = Mistake::of(message)
+    else {
+        return "";
+    };
+    let is_about = |column: &&Column| place.ends_with(&format!(".{}", column.name));
+    match columns.iter().find(is_about) {
+        Some(column) if !column.is_number => {
             "; an empty field is NULL, unless --null names another text for it, such as --null NULL"
         }
         _ => "",

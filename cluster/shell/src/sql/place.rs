@@ -3,20 +3,14 @@
 //! The node tells line and column of a syntax error behind its message. For an unknown name it
 //! does not; if that name stands once in the statement, the place is known all the same.
 
+use tidegate_engine::sentences::Mistake;
+
 use super::split::{Token, Tokens, is_word};
 
 /// Most characters of a line that are shown.
 const SHOWN_MAX: usize = 76;
 /// Characters that are shown before the place when the line is cut.
 const SHOWN_BEFORE: usize = 40;
-
-/// Messages that end with a name of the statement.
-const NAMING: [&str; 4] = [
-    "no such table: ",
-    "no such column: ",
-    "no such function: ",
-    "ambiguous column name: ",
-];
 
 /// Where in a statement an error is.
 #[derive(Debug, PartialEq, Eq)]
@@ -55,10 +49,13 @@ fn told(message: &str) -> Option<(&str, usize, usize)> {
 
 /// Line and column of the name that a message ends with.
 fn found(message: &str, sql: &str) -> Option<(usize, usize)> {
-    let name = NAMING
-        .iter()
-        .find_map(|begin| message.split_once(begin))
-        .map(|(_, name)| name)?;
+    let (Mistake::NoTable(name)
+    | Mistake::NoColumn(name)
+    | Mistake::NoFunction(name)
+    | Mistake::AmbiguousColumn(name)) = Mistake::of(message)
+    else {
+        return None;
+    };
     // Of `schema.table.column` the last part tells most.
     let name = name.rsplit('.').next()?;
     let name: &str = name.split(|c| !is_word(c)).find(|word| !word.is_empty())?;

@@ -6,6 +6,7 @@ use crate::checks::integrity;
 use crate::error::{Error, Result};
 use crate::names;
 use crate::schema::{TableShape, table_shape};
+use crate::sentences::Flaw;
 use crate::statement_gate::{ForeignKey, SchemaFacts};
 use crate::value::Value;
 
@@ -106,14 +107,16 @@ fn corrupt(problem: &str, tables: &[TableCount]) -> Objection {
 
 /// For rows that break a constraint, in a file that is otherwise intact.
 fn advice_for_rows(problem: &str, tables: &[TableCount]) -> Option<String> {
-    if let Some(table) = problem.strip_prefix("CHECK constraint failed in ") {
+    if let Flaw::BrokenCheck(table) = Flaw::of(problem) {
         let table = names::quote(table);
         return Some(format!(
             "correct the rows with sqlite3, where `.schema` shows the CONDITION: UPDATE {table} SET COLUMN = VALUE \
              WHERE NOT (CONDITION)"
         ));
     }
-    let place = problem.strip_prefix("NULL value in ")?;
+    let Flaw::Null(place) = Flaw::of(problem) else {
+        return None;
+    };
     // Both names may contain dots.
     let is_table = |name: &str| tables.iter().any(|table| names::same(&table.name, name));
     let (dot, _) = place

@@ -5,8 +5,9 @@
 
 use std::collections::{HashMap, HashSet};
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::ddl::fold;
-use tidegate_engine::{ErrorCode, Missing};
+use tidegate_engine::sentences::Mistake;
 use tidegate_sql::names::quote;
 use tidegate_sql::stored_text::{unquoted, words};
 
@@ -140,7 +141,12 @@ async fn has_rows(session: &mut Session, table: &str) -> Result<Option<bool>, Wi
     .await
     {
         Ok(found) => Ok(Some(!found.rows.is_empty())),
-        Err(error) if Missing::Table.is_in(&error.message) && !session.is_autocommit() => Ok(None),
+        Err(error)
+            if matches!(Mistake::of(&error.message), Mistake::NoTable(_))
+                && !session.is_autocommit() =>
+        {
+            Ok(None)
+        }
         Err(error) => Err(error),
     }
 }

@@ -4,6 +4,7 @@
 //! the error then says how it can be delivered.
 
 use tidegate_engine::ErrorCode;
+use tidegate_engine::sentences::{Mistake, Rule};
 
 use super::change::{Change, Verb};
 use crate::error::WireError;
@@ -11,23 +12,19 @@ use crate::error::WireError;
 /// The way out for a push that the server will never accept.
 pub(super) const START_AGAIN: &str = "read the unsent rows from the local file, delete the client's files, sync again and write the rows again";
 
-/// These errors show that a change was made for another schema.
-const OTHER_SCHEMA: [&str; 4] = [
-    "no such table",
-    "no such column",
-    "has no column",
-    "ON CONFLICT clause does not match",
-];
-
-const ORPHAN: &str = "FOREIGN KEY constraint failed";
-
 /// `Ok` has the error of a change that may be dropped. `refused` is the error of an earlier schema statement of the push.
 pub(super) fn judge(
     change: &Change,
     error: WireError,
     refused: Option<&WireError>,
 ) -> Result<WireError, WireError> {
-    let lacks_schema = OTHER_SCHEMA.iter().any(|it| error.message.contains(it));
+    let lacks_schema = matches!(
+        Mistake::of(&error.message),
+        Mistake::NoTable(_)
+            | Mistake::NoColumn(_)
+            | Mistake::NoTargetColumn(_)
+            | Mistake::NoConflictKey
+    );
     match (error.code, refused) {
         (ErrorCode::Error, Some(cause)) if lacks_schema => Err(advise(
             cause.clone(),
@@ -56,16 +53,22 @@ pub(super) fn is_refusal(error: &WireError) -> bool {
 }
 
 pub(super) fn orphan() -> WireError {
-    WireError::new(ErrorCode::ForeignKey, ORPHAN)
+    WireError::new(ErrorCode::ForeignKey, "FOREIGN KEY constraint failed")
 }
 
 pub(super) fn is_orphan(error: &WireError) -> bool {
-    error.message.starts_with(ORPHAN)
+    Mistake::of(&error.message) == Mistake::Orphan
 }
 
 /// The unique key that a change has violated, as `table.a, table.b`.
 pub(super) fn taken_key(error: &WireError) -> Option<&str> {
-    error.message.strip_prefix("UNIQUE constraint failed: ")
+    match Mistake::of(&error.message) {
+        Mistake::Violation {
+            rule: Rule::Unique,
+            place,
+        } => Some(place),
+        _ => None,
+    }
 }
 
 /// Adds the way out to an error that has ended a push, and that would end its repetition too.
