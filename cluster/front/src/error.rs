@@ -79,6 +79,10 @@ mod tests {
 
     #[test]
     fn codes_of_the_engine_agree_on_retrying() {
+        let gone = |code| Error::TransactionGone {
+            code,
+            message: "x".into(),
+        };
         let errors = [
             Error::Busy,
             Error::StaleSnapshot,
@@ -91,6 +95,8 @@ mod tests {
             Error::NoSpace("x".into()),
             Error::Io("x".into()),
             Error::Closed,
+            gone(ErrorCode::Deadlock),
+            gone(ErrorCode::BusySnapshot),
             Error::TransactionTimeout("x".into()),
             Error::refused("x", "x"),
             Error::refused("role", "x"),

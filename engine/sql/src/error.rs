@@ -126,24 +126,17 @@ impl Error {
     /// True when sending the same request again may succeed.
     pub fn is_retryable(&self) -> bool {
         match self {
-            Self::Busy | Self::StaleSnapshot | Self::Overloaded(_) | Self::Closed => true,
-            // Most often another node leads in a moment.
-            Self::Fenced(_) => true,
-            Self::TransactionTimeout(_) | Self::NoSpace(_) | Self::NotEnoughReplicas(_) => true,
-            Self::Sql { .. }
-            | Self::Refused { .. }
-            | Self::Interrupted
-            | Self::TransactionGone { .. }
-            | Self::TooLarge(_)
-            | Self::ReadOnly(_)
-            | Self::Indeterminate(_)
-            | Self::Io(_)
-            | Self::Corrupt(_)
-            | Self::Panicked(_)
-            | Self::Diverging(_)
-            | Self::Format(_)
-            | Self::SnapshotRequired(_)
-            | Self::Fatal(_) => false,
+            // A size limit has the code of a full disk, and a lost position that of a node which is starting.
+            Self::Sql {
+                code: ErrorCode::Full,
+                ..
+            }
+            | Self::TransactionGone {
+                code: ErrorCode::Full,
+                ..
+            }
+            | Self::SnapshotRequired(_) => false,
+            _ => self.code().is_retryable(),
         }
     }
 
