@@ -5,6 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::Result;
+use tidegate_engine::Options;
 use tidegate_engine::engine::Engine;
 use tidegate_engine::error::Error;
 use tidegate_engine::log::openings::NextEpoch;
@@ -26,16 +27,20 @@ impl Served {
     /// Opens, or creates, a data directory as a primary. Commits are not synced: these tests
     /// are about rows.
     pub fn open(dir: &Path) -> Result<Self> {
-        Self::open_in(dir, NextEpoch::Same)
+        Self::open_in(patient_options(dir), NextEpoch::Same)
     }
 
-    /// Makes a directory that followed until now the primary of the next epoch.
+    /// Works like [`Self::open`], but `DELETE FROM t` also clears small tables.
+    pub fn open_clearing(dir: &Path) -> Result<Self> {
+        Self::open_in(clearing(dir), NextEpoch::Same)
+    }
+
+    /// Makes a directory that followed until now the primary of the next epoch. It clears small tables too.
     pub fn promote(dir: &Path) -> Result<Self> {
-        Self::open_in(dir, NextEpoch::Next)
+        Self::open_in(clearing(dir), NextEpoch::Next)
     }
 
-    fn open_in(dir: &Path, epoch: NextEpoch) -> Result<Self> {
-        let mut options = patient_options(dir);
+    fn open_in(mut options: Options, epoch: NextEpoch) -> Result<Self> {
         options.synchronous = Synchronous::Normal;
         options.readers = 1;
         let engine = Engine::open(options)?;
@@ -73,5 +78,12 @@ impl Served {
     pub fn stop(mut self) {
         drop(self.session.take());
         self.engine.shutdown();
+    }
+}
+
+fn clearing(dir: &Path) -> Options {
+    Options {
+        cleared_rows_min: 2,
+        ..patient_options(dir)
     }
 }

@@ -49,7 +49,7 @@ pub fn set_limit(bytes: u64) {
 }
 
 /// The memory that this process may use, if it was set.
-pub(crate) fn limit() -> Option<usize> {
+pub fn limit() -> Option<usize> {
     Some(RESULTS.limit.load(Ordering::Relaxed)).filter(|bytes| *bytes != usize::MAX)
 }
 

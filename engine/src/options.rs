@@ -96,6 +96,8 @@ pub struct Options {
     pub checksums: bool,
     /// A statement of a client that takes this long is logged.
     pub slow_statement: Duration,
+    /// `DELETE FROM t` frees the pages of a table that has at least so many rows. Only tests change it.
+    pub cleared_rows_min: u32,
     /// Bounds of the statement gate.
     pub limits: Limits,
 }
@@ -151,6 +153,7 @@ impl Options {
             slow_statement: Duration::MAX,
             protects_migrations: false,
             overlaps_syncs: false,
+            cleared_rows_min: crate::log::logged::CLEARED_ROWS_MIN,
             limits: Limits::default(),
         }
     }

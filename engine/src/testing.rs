@@ -337,11 +337,6 @@ pub fn patient_options(dir: impl AsRef<Path>) -> Options {
     }
 }
 
-/// Has `DELETE FROM t` clear tables from so many rows on, in this whole process.
-pub fn clear_tables_from(rows: u32) {
-    crate::threads::clearing::ROWS_MIN.store(rows, std::sync::atomic::Ordering::Relaxed);
-}
-
 /// What seems not to fit in a closed data directory: an index and its table, above all.
 pub fn index_in_doubt(dir: &Path) -> Result<Option<String>> {
     let store = Store::open(dir)?;

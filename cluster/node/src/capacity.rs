@@ -34,7 +34,6 @@ const MEMORY_PER_DATABASE: u64 = 32 << 20;
 pub const EXHAUSTED: &str = "the node has reached its limit of open files; raise `ulimit -Hn`";
 
 static BUDGET: OnceLock<Budget> = OnceLock::new();
-static MEMORY: OnceLock<u64> = OnceLock::new();
 static HAS_DATABASES: Once = Once::new();
 static CONNECTIONS: AtomicUsize = AtomicUsize::new(0);
 
@@ -74,9 +73,6 @@ impl Drop for Descriptor {
 /// `None` for `auto`.
 pub fn establish(config: &Config, sizes: &Sizes) {
     let open_max = config.databases.open_max;
-    if let Some(memory) = config.node.memory {
-        MEMORY.set(memory).ok();
-    }
     let has_mysql = config.mysql.address.is_some() || config.mysql.socket.is_some();
     let mysql = usize::from(has_mysql) * config.mysql.connections_max;
     let mut budget = Budget {
@@ -105,10 +101,7 @@ pub fn require_threads(workers: usize) -> std::io::Result<()> {
 
 /// Returns `node.memory`, or else the memory that the system gives this process.
 pub fn memory() -> u64 {
-    MEMORY
-        .get()
-        .copied()
-        .unwrap_or_else(|| Limits::read().memory)
+    tidegate_engine::memory::limit().map_or_else(|| Limits::read().memory, |bytes| bytes as u64)
 }
 
 /// Sets the share of named databases aside. A node without them leaves it to its connections.

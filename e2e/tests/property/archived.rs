@@ -104,7 +104,7 @@ pub fn run(seed: u64) -> Result<Tally> {
 impl World {
     fn new(seed: u64, dir: &Path) -> Result<Self> {
         let mut generator = Generator::new(seed);
-        let mut primary = Served::open(&dir.join("n0"))?;
+        let mut primary = Served::open_clearing(&dir.join("n0"))?;
         for sql in generator.beginning() {
             primary.run(&sql)?;
         }

@@ -41,8 +41,6 @@ pub struct Generator {
 
 impl Generator {
     pub fn new(seed: u64) -> Self {
-        // Its tables are small.
-        tidegate_engine::testing::clear_tables_from(2);
         Self {
             rng: Rng::new(seed),
             named: 0,

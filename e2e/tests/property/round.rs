@@ -54,7 +54,7 @@ impl Round {
     fn new(seed: u64, dir: &Path) -> Result<Self> {
         Ok(Self {
             generator: Generator::new(seed),
-            primary: Some(Served::open(&dir.join("primary"))?),
+            primary: Some(Served::open_clearing(&dir.join("primary"))?),
             replica: Some(Replica::open(&dir.join("replica"))?),
             second: Replica::open(&dir.join("second"))?,
             oracle: Oracle::new()?,

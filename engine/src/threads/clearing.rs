@@ -3,23 +3,18 @@
 //! It leaves no keys in the log, from which transactions take their locks and check their replays. So it is only for a
 //! write outside a transaction, to a table without locked rows.
 
-use std::sync::atomic::{AtomicU32, Ordering};
-
 use tidegate_sql::builtins::DEFINITIONS_TABLE;
 use turso_parser::ast::Stmt;
 
 use crate::adapter::Connection;
 use crate::ddl::parse_one;
 use crate::error::Result;
-use crate::log::logged::{self, CLEARED, CLEARED_ROWS_MIN, Ledger};
+use crate::log::logged::{self, CLEARED, Ledger};
 use crate::names;
 use crate::statement_gate::{Kind, SchemaFacts, SessionValues, Verb};
 use crate::threads::known::Known;
 use crate::threads::statement::{self, Reply, RunLimits, Statement};
 use crate::threads::write::{self, Gate};
-
-/// Only tests change it.
-pub(crate) static ROWS_MIN: AtomicU32 = AtomicU32::new(CLEARED_ROWS_MIN);
 
 /// Runs any statement as [`write::run`] does, by clearing its table where that has the same effect.
 pub(super) fn run(
@@ -28,10 +23,11 @@ pub(super) fn run(
     gate: Gate<'_>,
     statement: &Statement,
     limits: RunLimits,
+    rows_min: u32,
 ) -> Result<Reply> {
     let (known, facts) = (&*statement.inspected, gate.facts.of_gate());
     if let Some(table) = known.emptied.get_or_init(|| emptied(known, facts))
-        && is_large(connection, table)?
+        && is_large(connection, table, rows_min)?
     {
         known.outline.check_duties(statement.cancel.is_translated)?;
         let outcome = clear(connection, table, statement, limits);
@@ -76,12 +72,12 @@ fn emptied(known: &Known, facts: &SchemaFacts) -> Option<String> {
     is_ordinary.then(|| table.to_owned())
 }
 
-fn is_large(connection: &mut Connection, table: &str) -> Result<bool> {
+fn is_large(connection: &mut Connection, table: &str, rows_min: u32) -> Result<bool> {
     let sql = format!(
         "SELECT 1 FROM {} NOT INDEXED LIMIT 1 OFFSET ?",
         names::quote(table)
     );
-    let skipped = i64::from(ROWS_MIN.load(Ordering::Relaxed)) - 1;
+    let skipped = i64::from(rows_min) - 1;
     Ok(!connection.query_all(&sql, &[skipped.into()])?.is_empty())
 }
 

@@ -33,9 +33,10 @@ pub(crate) fn run(
         limits: &shared.options.limits,
         is_whole: false,
     };
+    let rows_min = shared.options.cleared_rows_min;
     if matches!(&known.kind, Kind::Write(info) if !shared.locks.may_concern(job.owner, &info.table))
     {
-        return clearing::run(connection, ledger, gate, &job.statement, limits);
+        return clearing::run(connection, ledger, gate, &job.statement, limits, rows_min);
     }
     let blocked = |claim: Claim| {
         (job.statement.cancel).note_blocked(claim, job.statement.params.clone());
@@ -75,7 +76,7 @@ pub(crate) fn run(
         check_named(asking(shared, connection, job, limits).before(naming, Mode::Exclusive)?)?;
     }
     if !is_of_rows || !access.written.iter().any(has_locked_rows) {
-        let run = |c: &mut Connection| clearing::run(c, ledger, gate, statement, limits);
+        let run = |c: &mut Connection| clearing::run(c, ledger, gate, statement, limits, rows_min);
         let run = || lone_drops::run(connection, facts.of_gate(), statement, run);
         return Recording::with_ids_from(first_id).play(run);
     }
