@@ -34,6 +34,7 @@
 pub mod activity;
 pub mod adapter;
 pub mod batch;
+pub mod blocking;
 mod budget;
 mod bulk;
 pub mod change;

@@ -27,7 +27,6 @@ use tokio::sync::{mpsc, watch};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use crate::backoff::Backoff;
-use crate::blocking::blocking;
 use crate::error::{Error, Result};
 use crate::follower::applying::Applying;
 use crate::follower::healing::Healing;
@@ -47,6 +46,7 @@ use crate::proof::trust::{Trust, Trusts};
 use crate::settings::Settings;
 use crate::standing;
 use crate::wire::Hello;
+use tidegate_engine::blocking::blocking;
 
 pub(crate) mod applying;
 pub mod following;

@@ -24,7 +24,6 @@
 
 pub mod archive;
 pub mod backoff;
-pub mod blocking;
 pub mod channels;
 mod condition;
 pub mod dial;

@@ -4,5 +4,5 @@
 pub async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, tidegate_engine::Error> + Send + 'static,
 ) -> Result<T, tidegate_engine::Error> {
-    tidegate_replica::blocking::blocking(work).await
+    tidegate_engine::blocking::blocking(work).await
 }

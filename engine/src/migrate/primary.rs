@@ -5,7 +5,7 @@ use std::sync::Arc;
 pub use super::corrections::Corrected;
 use super::{Migration, triggers};
 use crate::engine::Engine;
-use crate::error::{Error, Result};
+use crate::error::Result;
 use crate::log::meta;
 
 /// This blocks.
@@ -23,9 +23,9 @@ pub struct Rebuild {
 /// Runs a migration of the stage `InTerm`.
 pub async fn run(migration: Migration, engine: &Arc<Engine>) -> Result<()> {
     match migration {
-        Migration::ForeignWords => blocking(engine, Engine::drop_foreign_words).await,
+        Migration::ForeignWords => engine.off_thread(Engine::drop_foreign_words).await,
         Migration::Triggers => triggers::renew(engine).await,
-        Migration::Tables => blocking(engine, Engine::renew_tables).await.map(drop),
+        Migration::Tables => engine.off_thread(Engine::renew_tables).await.map(drop),
         other => unreachable!("{other:?} is of another stage"),
     }
 }
@@ -45,13 +45,6 @@ pub fn rebuild(migration: Migration) -> Rebuild {
         },
         other => unreachable!("{other:?} is of another stage"),
     }
-}
-
-/// Does the work on a thread that may block.
-pub async fn blocking<T: Send + 'static>(engine: &Arc<Engine>, work: Work<T>) -> Result<T> {
-    let engine = engine.clone();
-    let done = tokio::task::spawn_blocking(move || work(&engine)).await;
-    done.unwrap_or_else(|error| Err(Error::Panicked(error.to_string())))
 }
 
 impl Engine {

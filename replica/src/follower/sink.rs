@@ -25,7 +25,6 @@ use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::CancellationToken;
 use tonic::Streaming;
 
-use crate::blocking::blocking;
 use crate::dial;
 use crate::error::{Error, Result};
 use crate::follower::applying::{Applied, Applying, Event, Received, Work};
@@ -40,6 +39,7 @@ use crate::previous_release;
 use crate::proof::Verdict;
 use crate::proof::comparing::{Compared, Comparison};
 use crate::wire::{self, Accepted, FromSource, Hello, Refused, SourceClock};
+use tidegate_engine::blocking::blocking;
 
 /// Messages that wait for the network. A source that takes none of them is gone.
 const OUTBOUND_MAX: usize = 256;

@@ -22,7 +22,6 @@ use tonic::{Status, Streaming};
 
 use super::activity::Served;
 use super::parking::{PARK_AFTER, Parked, Reopen};
-use crate::blocking::blocking;
 use crate::error::Result;
 use crate::ids::NodeId;
 use crate::parts::{self, Joiner};
@@ -31,6 +30,7 @@ use crate::previous_release::{self, NOT_TAKEN};
 use crate::settings::Settings;
 use crate::source::caller::Caller;
 use crate::wire::{Answer, Call, SessionAnswer, SessionCall, Step};
+use tidegate_engine::blocking::blocking;
 
 /// When the results of a batch have so many bytes, what is left of it is asked for again.
 const BATCH_ANSWER_BYTES: usize = 1 << 20;

@@ -14,11 +14,11 @@ use tidegate_engine::{Engine, Error as EngineError, Head, Role, Seq};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use crate::blocking::blocking;
 use crate::error::{Error, Result};
 use crate::source::followers::{FollowerStatus, Followers};
 use crate::source::retention::{Above, Decision, Limits, Log, decide};
 use crate::source::slots;
+use tidegate_engine::blocking::blocking;
 
 /// What comes at once is looked at together.
 const TOGETHER: Duration = Duration::from_millis(100);

@@ -8,7 +8,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tidegate_replica::blocking::blocking;
+use tidegate_engine::blocking::blocking;
 use tidegate_replica::ids::NodeId;
 use tidegate_replica::source::slots::{self, Forgotten};
 use tokio_util::sync::CancellationToken;

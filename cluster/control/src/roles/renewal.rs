@@ -4,7 +4,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use tidegate_engine::migrate::primary::{self, blocking};
+use tidegate_engine::migrate::primary;
 use tidegate_engine::migrate::{Migration, Stage};
 use tidegate_engine::{Engine, Error};
 use tidegate_node::seen::Sightings;
@@ -114,7 +114,9 @@ impl Renewal {
     ) -> Result<(), String> {
         let step = primary::rebuild(migration);
         let failed = |error: Error| format!("{name} could not be examined: {error}");
-        let due = blocking(&self.engine, step.due)
+        let due = self
+            .engine
+            .off_thread(step.due)
             .await
             .map_err(failed)?
             .join(", ");
@@ -124,7 +126,9 @@ impl Renewal {
         let stays = |why: String| format!("{name} are not rebuilt yet ({due}): {why}");
         let mut older = Vec::new();
         if step.awaits_members {
-            older = blocking(&self.engine, Engine::members_with_other_keys)
+            older = self
+                .engine
+                .off_thread(Engine::members_with_other_keys)
                 .await
                 .map_err(failed)?;
             older.extend(self.unseen_peers());
@@ -136,7 +140,7 @@ impl Renewal {
             return Err(stays(format!("waiting for {older} to run this version")));
         }
         let began = Instant::now();
-        let corrected = blocking(&self.engine, step.take).await;
+        let corrected = self.engine.off_thread(step.take).await;
         let corrected = corrected.inspect_err(|_| *pause = began.elapsed() * PAUSE_FACTOR);
         let corrected = corrected.map_err(|error| stays(error.to_string()))?;
         let rebuilt = corrected.rebuilt.join(", ");

@@ -8,7 +8,6 @@ use std::time::{Duration, Instant};
 
 use tidegate_access::auth::{Scope, Who};
 use tidegate_engine::builtins::DEFINITIONS_TABLE;
-use tidegate_engine::migrate::primary::blocking;
 use tidegate_engine::protocol::Protocol;
 use tidegate_engine::{Engine, Error, Role, disk};
 use tidegate_front::error::WireError;
@@ -87,15 +86,15 @@ async fn attend(
         let pause = PERIOD.max(began.elapsed() * PAUSE_FACTOR).min(PAUSE_MAX);
         if leads && left.borrow().is_empty() {
             let has_tables = engine.has_name(DEFINITIONS_TABLE);
-            if has_tables && !blocking(engine, Engine::has_tried_mysql_tables).await? {
-                blocking(engine, Engine::note_mysql_tables_tried).await?;
+            if has_tables && !engine.off_thread(Engine::has_tried_mysql_tables).await? {
+                engine.off_thread(Engine::note_mysql_tables_tried).await?;
             }
             return Ok(());
         }
         if leads && !has_tried && next <= Instant::now() {
-            has_tried = blocking(engine, Engine::has_tried_mysql_tables).await?;
+            has_tried = engine.off_thread(Engine::has_tried_mysql_tables).await?;
             let is_upgraded = |it: &Engine| it.require_members(Protocol::V6, "a conversion");
-            if !has_tried && blocking(engine, is_upgraded).await.is_ok() {
+            if !has_tried && engine.off_thread(is_upgraded).await.is_ok() {
                 let (tables, began) = (left.borrow().clone(), Instant::now());
                 has_tried = convert(server, engine, &tables, &mut setbacks).await?;
                 next = Instant::now() + began.elapsed() * PAUSE_FACTOR;
@@ -113,7 +112,7 @@ async fn convert(
     setbacks: &mut Setbacks,
 ) -> Result<bool, WireError> {
     for EarlyTable { name, .. } in tables.iter().filter(|it| it.obstacle.is_none()) {
-        if !blocking(engine, has_space).await? {
+        if !engine.off_thread(has_space).await? {
             if !std::mem::replace(&mut setbacks.has_lacked_space, true) {
                 tracing::warn!(
                     "early MySQL tables are converted once the free disk space is {SPACE_FACTOR} times the database's size"
@@ -137,7 +136,7 @@ async fn convert(
             }
         }
     }
-    blocking(engine, Engine::note_mysql_tables_tried).await?;
+    engine.off_thread(Engine::note_mysql_tables_tried).await?;
     Ok(true)
 }
 

@@ -69,7 +69,7 @@ impl Spooled {
         if !growing.reaches(offset + bytes).await {
             return Err(failure(self.taken.clone()).await);
         }
-        let read = crate::blocking::blocking(move || {
+        let read = tidegate_engine::blocking::blocking(move || {
             let mut data = vec![0; usize::try_from(bytes).expect("bounded by the caller")];
             growing
                 .read_at(offset, &mut data)
