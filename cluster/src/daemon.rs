@@ -228,7 +228,7 @@ struct Node {
     sightings: watch::Sender<Sightings>,
     settings: Settings,
     mysql: crate::databases::migrations::MysqlSlot,
-    early_tables: watch::Sender<Vec<tidegate_mysql_server::EarlyTable>>,
+    early_tables: watch::Sender<tidegate_mysql_server::EarlyTables>,
     guards: Guards,
     bounds: LagBounds,
     /// Connections to the control plane of other nodes.

@@ -440,6 +440,11 @@ impl Engine {
         self.shared.role()
     }
 
+    /// The receiver changes after [`Self::role`] has.
+    pub fn role_changes(&self) -> watch::Receiver<()> {
+        self.shared.role_changed.subscribe()
+    }
+
     /// A position for [`Session::expect_schema`](crate::Session::expect_schema). The schema that is read after this
     /// call has every change up to it.
     pub fn schema_position(&self) -> u64 {

@@ -57,14 +57,15 @@ impl Node {
             return;
         };
         let server = MysqlServer::new(front.clone(), self.guards, self.config.mysql.clone())
-            .with_defaults(sockets.defaults.clone());
+            .with_defaults(sockets.defaults.clone())
+            .with_early_tables(self.early_tables.clone());
         let server = Arc::new(match self.databases.get() {
             Some(databases) => server.with_databases(databases.clone(), self.tunnels.clone()),
             None => server,
         });
         self.mysql.set(Arc::downgrade(&server)).ok();
         server.serve_tunnels();
-        let converting = convert_early_tables(server.clone(), self.early_tables.clone());
+        let converting = convert_early_tables(server.clone());
         self.tasks.spawn("early MySQL tables", converting);
         if sockets.port.is_none() && sockets.socket.is_none() {
             return;

@@ -34,7 +34,7 @@ use tidegate_front::guards::Guards;
 use tidegate_front::listener::spoke_tls_in_vain;
 use tidegate_front::routes::Mount;
 use tidegate_front::{authentication, error_reply};
-use tidegate_mysql_server::EarlyTable;
+use tidegate_mysql_server::EarlyTables;
 use tidegate_node::bodies::status::{Convergence, Protocols, Replica, ReplicaProof, Status};
 use tidegate_node::deadlines;
 use tidegate_node::mounted::EngineSlot;
@@ -63,8 +63,8 @@ pub struct Health {
     pub metrics: Metrics,
     /// Who gets in.
     pub guards: Guards,
-    /// These MySQL tables of `default` still have the forms of an early release.
-    pub early_tables: watch::Receiver<Vec<EarlyTable>>,
+    /// These MySQL tables still have the forms of an early release.
+    pub early_tables: watch::Receiver<EarlyTables>,
     /// Wakes the monitor before its time.
     pub test_now: Notify,
 }
@@ -109,7 +109,7 @@ impl Health {
             replace(&mut checks, failed("engine_read", why));
         }
         checks.push(damage::check(self.damage().as_ref(), status));
-        checks.extend(early_tables::check(&self.early_tables.borrow(), false));
+        checks.extend(early_tables::check(&self.early_tables.borrow(), |_| false));
         checks.extend(self.metrics.control().map(|control| Check {
             name: readiness::FAILOVER_ALARM,
             outcome: control.failover_alarm(),
@@ -196,8 +196,8 @@ impl Health {
     pub(crate) fn status_body(&self, status: &NodeStatus, scope: &Scope) -> Status {
         let mut body = self.covered(status.clone()).body();
         let mut checks = self.checks(status);
-        let names_tables = scope.allows(tidegate_databases::DEFAULT);
-        if let Some(check) = early_tables::check(&self.early_tables.borrow(), names_tables) {
+        if let Some(check) = early_tables::check(&self.early_tables.borrow(), |it| scope.allows(it))
+        {
             replace(&mut checks, check);
         }
         let (passing, failing): (Vec<_>, Vec<_>) = checks.into_iter().partition(Check::passes);

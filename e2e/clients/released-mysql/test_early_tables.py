@@ -51,6 +51,7 @@ def converts_and_names_the_rest(stack):
 
     # A failed conversion holds up the writes only once.
     wait_for("the last attempt", lambda: primary.log().count("stays as it is") == 2)
+    wait_for("the reason", lambda: "`clash` (rows would collide" in primary.status()["alarms"]["early_tables"])
     assert primary.mysql("DELETE FROM twice WHERE s = 'abc2'", "DELETE FROM clash LIMIT 1") == []
     primary.stop()
     primary.start()
@@ -94,6 +95,49 @@ def an_altered_table_of_another_client_stays(stack):
     assert node.sqlite("SELECT count(*) FROM born WHERE s = 'a'") == [(0,)]
 
 
+def a_fork_names_its_tables(stack):
+    node = Node(stack, unpack_case(stack, "early-tables") / "n1")
+    wait_for("the conversion", lambda: named(node) == LEFT)
+    succeeds("db", "enable", "--url", node.url)
+    succeeds("db", "fork", "default", "shop", "--url", node.url)
+
+    def is_named():
+        return "`shop`.`stamped` (SET time_zone" in node.status()["alarms"]["early_tables"]
+
+    with MySql(node.mysql_port, database="shop") as session:
+        session.run("SELECT * FROM stamped")
+        wait_for("the alarm", is_named)
+        session.run("ALTER TABLE stamped FORCE")
+        wait_for("the end of that alarm", lambda: not is_named())
+    assert "shop" in named(node)
+    succeeds("db", "drop", "shop", "--url", node.url)
+    wait_for("the alarm without the dropped database", lambda: named(node) == LEFT)
+
+
+def a_copy_keeps_what_other_clients_made(stack):
+    node = Node(stack, unpack_case(stack, "early-tables") / "n1")
+    wait_for("the conversion", lambda: named(node) == LEFT)
+    node.sqlite(
+        "CREATE UNIQUE INDEX exact ON stamped (name COLLATE BINARY); INSERT INTO stamped (name) VALUES ('émile');"
+        "CREATE TABLE source (name TEXT); CREATE TABLE fired (name TEXT);"
+        "CREATE TRIGGER a AFTER INSERT ON source BEGIN INSERT INTO fired VALUES ('a'); END;"
+        "CREATE TRIGGER b AFTER INSERT ON source BEGIN INSERT INTO fired VALUES ('b');"
+        " INSERT INTO stamped (name) VALUES (new.name); END;"
+        "CREATE TRIGGER c AFTER INSERT ON source BEGIN INSERT INTO fired VALUES ('c'); END;"
+        "INSERT INTO source VALUES ('before')"
+    )
+    order = node.sqlite("SELECT name FROM fired")
+    assert "Duplicate" not in repr(node.mysql("CHECK TABLE stamped FOR UPGRADE"))
+    assert node.mysql("ALTER TABLE stamped FORCE") == []
+    node.sqlite("INSERT INTO source VALUES ('after')")
+    assert node.sqlite("SELECT name FROM fired") == order * 2
+    assert node.mysql("SELECT count(*) FROM stamped") == [(4,)]
+    assert node.mysql("INSERT INTO stamped (name) VALUES ('émile')")[0] == 1062
+    number, message = node.mysql("ALTER TABLE stamped MODIFY name VARCHAR(9) AFTER at")
+    assert number == 1235, message
+    assert "trigger 'b'" in message
+
+
 def waits_for_the_previous_release(stack, previous):
     case = unpack_case(stack, "early-tables")
     replica = servers.Node("n2", program=previous, data=case / "n2")
@@ -110,8 +154,17 @@ def waits_for_the_previous_release(stack, previous):
         assert CONVERTED not in old.log()
         replica.stop()
         replica.command[0] = old.command[0]
-        replica.start()
-        wait_for("the conversion", lambda: named(old) == LEFT)
+        # The primary has judged all tables by the time it waits for the first one.
+        with MySql(old.mysql_port) as holder, MySql(old.mysql_port) as watcher:
+            holder.run("SET tidegate_transactions = concurrent")
+            holder.run("LOCK TABLES bulk WRITE")
+            replica.start()
+            wait_for("the first conversion", lambda: "FORCE" in repr(watcher.run("SHOW FULL PROCESSLIST")))
+            succeeds("sql", "--url", old.url, "-c", "ALTER TABLE prefixed ADD note TEXT")
+            holder.run("UNLOCK TABLES")
+        wait_for("the conversion", lambda: named(old) == sorted([*LEFT, "prefixed"]))
+        wait_for("the last attempt", lambda: old.log().count("stays as it is") == 3)
+        assert "another client has changed its columns" in old.log()
         replica.wait_ready()
         old.converge()
 
@@ -125,6 +178,8 @@ def main():
             survives_crashes(stack)
             a_later_loose_table_stays(stack)
             an_altered_table_of_another_client_stays(stack)
+            a_fork_names_its_tables(stack)
+            a_copy_keeps_what_other_clients_made(stack)
     print("early tables: converted, or named")
 
 

@@ -157,6 +157,12 @@ pub fn index_terms(sql: &str) -> Option<(bool, Vec<String>)> {
     Some((unique, terms.collect()))
 }
 
+/// Returns whether a term of a CREATE INDEX has a COLLATE clause.
+pub fn names_collation(sql: &str) -> bool {
+    matches!(parse_one(sql), Ok(Stmt::CreateIndex { columns, .. })
+        if columns.iter().any(|term| matches!(*term.expr, Expr::Collate(..))))
+}
+
 pub(super) fn column_name(expr: &Expr) -> Option<String> {
     match expr {
         Expr::Id(name) | Expr::Name(name) => Some(name.as_str().to_owned()),

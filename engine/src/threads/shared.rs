@@ -96,6 +96,7 @@ pub(crate) struct Shared {
     pub(crate) has_databases: watch::Sender<bool>,
     /// See `Engine::epoch`.
     pub(crate) epoch: watch::Sender<u64>,
+    pub(crate) role_changed: watch::Sender<()>,
     /// When the engine panicked lately.
     panics: Mutex<Vec<Instant>>,
     /// Since when a COMMIT or a checkpoint is running; there is one at a time.
@@ -151,6 +152,7 @@ impl Shared {
             tenant,
             has_databases: watch::Sender::new(false),
             epoch: watch::Sender::new(0),
+            role_changed: watch::Sender::new(()),
             panics: Mutex::new(Vec::new()),
             committing: Mutex::new(None),
             unanswered: Arc::default(),
@@ -186,6 +188,7 @@ impl Shared {
             self.store.leads.store(true, Ordering::Release);
         }
         self.role.store(role as u8, Ordering::Release);
+        self.role_changed.send_replace(());
     }
 
     /// What a primary reads claims to be the newest there is, so it must still be the primary, also

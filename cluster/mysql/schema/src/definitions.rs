@@ -20,7 +20,7 @@ use tidegate_sql::duties::Marker;
 use tidegate_sql::rules::{Reference, Rules};
 use tidegate_sql::shared_map::SharedMap;
 use tidegate_sql::value::Value;
-use tidegate_sql::{forms, names};
+use tidegate_sql::{forms, names, stored_text};
 
 use super::column_type::{ColumnType, quote_name, quote_text};
 use super::definition::{Charset, ColumnDefinition, DefaultValue, Form, Table};
@@ -565,6 +565,21 @@ impl Definitions {
     /// Tells whether such a trigger has this name.
     pub fn has_sqlite_trigger(&self, name: &str) -> bool {
         self.triggers.iter().any(|it| names::same(&it.1, name))
+    }
+
+    /// Returns the names and texts of all triggers of each other table or view that has one which names `table`.
+    /// They stand in the order of their creation, which decides the order in which they fire.
+    pub fn triggers_beside(&self, table: &str) -> Vec<(&str, &str)> {
+        let uses = |sql: &str| {
+            let places = stored_text::table_places(sql);
+            places.iter().any(|(_, name)| names::same(name, table))
+        };
+        let using =
+            (self.triggers.iter()).filter(|(of, _, sql)| !names::same(of, table) && uses(sql));
+        let owners = Vec::from_iter(using.map(|(of, ..)| of));
+        let all =
+            (self.triggers.iter()).filter(|(of, ..)| owners.iter().any(|it| names::same(it, of)));
+        Vec::from_iter(all.map(|(_, name, sql)| (name.as_str(), sql.as_str())))
     }
 
     /// The texts of a table's triggers.

@@ -4,6 +4,7 @@
 //! converts it, or changes nothing.
 
 use tidegate_mysql_functions::errors;
+use tidegate_sql::columns::names_collation;
 use tidegate_sql::{forms, names};
 
 use crate::column_type::quote_name;
@@ -77,7 +78,7 @@ fn joined<'t>(
 }
 
 /// For a table that is about to be copied: steps that fail if its new collations make rows duplicates, and name some.
-pub fn collision_checks(old: &Table, new: &Table) -> Vec<Step> {
+pub fn collision_checks(old: &Table, new: &Table, definitions: &Definitions) -> Vec<Step> {
     let check = |(key, rows): (&Key, String)| {
         let (table, name) = (quote_name(&old.name), &key.name);
         let head = names::literal(&errors::DUP_ENTRY.text("Duplicate entries "));
@@ -91,13 +92,22 @@ pub fn collision_checks(old: &Table, new: &Table) -> Vec<Step> {
             ))
         }
     };
-    collisions(old, new).map(check).collect()
+    collisions(old, new, definitions).map(check).collect()
 }
 
 /// For each unique key with a prefix or another form in `new`, a query of `old` for the groups of rows that collide there.
-fn collisions<'t>(old: &'t Table, new: &'t Table) -> impl Iterator<Item = (&'t Key, String)> {
+fn collisions<'t>(
+    old: &'t Table,
+    new: &'t Table,
+    definitions: &'t Definitions,
+) -> impl Iterator<Item = (&'t Key, String)> {
     let unique = |key: &&Key| matches!(key.kind, KeyKind::Primary | KeyKind::Unique);
-    let keys = new.keys.iter().filter(unique);
+    // A copy creates the index of another client from its text, in which a COLLATE clause overrules the column's form.
+    let follows_columns = move |key: &&Key| {
+        let mut indexes = definitions.indexes_of_others(&old.name);
+        !indexes.any(|it| it.key_in(new) == Some(*key) && names_collation(&it.sql))
+    };
+    let keys = new.keys.iter().filter(unique).filter(follows_columns);
     keys.filter_map(move |key| Some((key, colliding_rows(old, new, key)?)))
 }
 
@@ -141,12 +151,12 @@ fn colliding_rows(old: &Table, new: &Table, key: &Key) -> Option<String> {
 }
 
 /// For CHECK TABLE: the messages about the rows of `old` that collide in `new`, each as the rest of a SELECT.
-pub(crate) fn duplicates(old: &Table, new: &Table) -> Vec<String> {
+pub(crate) fn duplicates(old: &Table, new: &Table, definitions: &Definitions) -> Vec<String> {
     let message = |(key, rows): (&Key, String)| {
         let head = names::literal(&format!("Duplicate entries for key '{}': ", key.name));
         format!("{head} || \"rows\" FROM ({rows})")
     };
-    collisions(old, new).map(message).collect()
+    collisions(old, new, definitions).map(message).collect()
 }
 
 /// A table that an early release has stored through the MySQL listener, and that does not compare as MySQL does.
@@ -159,49 +169,52 @@ pub struct EarlyTable {
 
 /// Returns the early tables in the order of their names. A table of another client is none.
 pub fn early_tables(definitions: &Definitions) -> Vec<EarlyTable> {
+    let tables = definitions.tables();
+    Vec::from_iter(tables.filter_map(|it| early_table(it, definitions)))
+}
+
+/// Judges one table of these definitions.
+pub fn early_table(old: &Table, definitions: &Definitions) -> Option<EarlyTable> {
     let is_own = |column: &ColumnDefinition| !column.is_of_other_client;
-    let examine = |old: &Table| {
-        let (new, kept) = converted(old, definitions);
-        let changed = Vec::from_iter(changed_columns(old, &new).filter(|it| is_own(it)));
-        let gains = |form| {
-            changed
-                .iter()
-                .any(|it| it.form != form && old.current_form(it) == form)
-        };
-        let obstacle = if changed.is_empty() && !old.has_loose_rules() {
-            return None;
-        } else if !old.columns.iter().all(is_own) {
-            Some("another client has changed its columns")
-        } else if gains(Form::Utc) {
-            Some("SET time_zone to the zone of its TIMESTAMP values first")
-        } else if gains(Form::Bytes) {
-            Some(
-                "its binary strings become blobs, which other clients' views, triggers and queries must expect",
-            )
-        } else if old
-            .columns
+    if !old.columns.iter().any(is_own) {
+        return None;
+    }
+    let (new, kept) = converted(old, definitions);
+    let changed = Vec::from_iter(changed_columns(old, &new).filter(|it| is_own(it)));
+    let gains = |form| {
+        changed
             .iter()
-            .zip(&new.columns)
-            .any(|(a, b)| old.trims(a) != new.trims(b))
-        {
-            // The text columns of another client's table look the same once a MySQL client has altered it.
-            Some("other clients would also ignore the trailing spaces in its binary-collated text")
-        } else if !kept.is_empty() {
-            Some("drop its foreign key on a binary, TIMESTAMP or YEAR(2) column first")
-        } else {
-            old.generated()
-                .next()
-                .map(|_| "its generated columns would be computed again")
-        };
-        Some(EarlyTable {
-            name: old.name.clone(),
-            obstacle,
-        })
+            .any(|it| it.form != form && old.current_form(it) == form)
     };
-    let tables = definitions
-        .tables()
-        .filter(|it| it.columns.iter().any(is_own));
-    tables.filter_map(examine).collect()
+    let obstacle = if changed.is_empty() && !old.has_loose_rules() {
+        return None;
+    } else if !old.columns.iter().all(is_own) {
+        Some("another client has changed its columns")
+    } else if gains(Form::Utc) {
+        Some("SET time_zone to the zone of its TIMESTAMP values first")
+    } else if gains(Form::Bytes) {
+        Some(
+            "its binary strings become blobs, which other clients' views, triggers and queries must expect",
+        )
+    } else if old
+        .columns
+        .iter()
+        .zip(&new.columns)
+        .any(|(a, b)| old.trims(a) != new.trims(b))
+    {
+        // The text columns of another client's table look the same once a MySQL client has altered it.
+        Some("other clients would also ignore the trailing spaces in its binary-collated text")
+    } else if !kept.is_empty() {
+        Some("drop its foreign key on a binary, TIMESTAMP or YEAR(2) column first")
+    } else {
+        old.generated()
+            .next()
+            .map(|_| "its generated columns would be computed again")
+    };
+    Some(EarlyTable {
+        name: old.name.clone(),
+        obstacle,
+    })
 }
 
 /// Returns what `FORCE` makes of a table, and the columns that a foreign key keeps as they are.
@@ -229,7 +242,11 @@ fn changed_columns<'t>(
 /// The messages of `CHECK TABLE … FOR UPGRADE`, with their kinds.
 pub(crate) fn messages(old: &Table, definitions: &Definitions) -> Vec<(&'static str, String)> {
     let (new, kept) = converted(old, definitions);
-    let mut all = Vec::from_iter(duplicates(old, &new).into_iter().map(|it| ("error", it)));
+    let mut all = Vec::from_iter(
+        duplicates(old, &new, definitions)
+            .into_iter()
+            .map(|it| ("error", it)),
+    );
     for column in &kept {
         let text = format!(
             "Column '{column}' keeps its stored form because of a foreign key. Drop the key, convert both \

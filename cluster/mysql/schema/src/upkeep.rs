@@ -118,7 +118,7 @@ fn findings(
         upgrade::set_forms(&mut checked, context.definitions);
         ("error", upgrade::messages(table, context.definitions))
     } else {
-        let duplicates = upgrade::duplicates(table, table)
+        let duplicates = upgrade::duplicates(table, table, context.definitions)
             .into_iter()
             .map(|it| ("warning", it));
         (

@@ -8,7 +8,7 @@ use tidegate_engine::log::meta::ClusterId;
 use tidegate_engine::tenant::Tenant;
 use tidegate_tunnel::Tunnels;
 
-use super::{MysqlServer, Serves, sweep};
+use super::{MysqlServer, Serves, early_tables, sweep};
 
 impl MysqlServer {
     /// It serves named databases too, once they are enabled.
@@ -97,11 +97,12 @@ impl MysqlServer {
             databases: self.databases.clone(),
             plans: self.plans.sibling(),
             started: self.started,
+            early_tables: self.early_tables.clone(),
             ..Self::new(front, self.guards, config)
         })
     }
 
-    /// Its named database is open. Temporary tables are swept until that closes, and the plans go then.
+    /// Its named database is open. Temporary tables are swept and early ones named until that closes, and the plans go then.
     pub(super) fn note_open(self: &Arc<Self>) {
         let Some(databases) = &self.databases else {
             return;
@@ -113,6 +114,7 @@ impl MysqlServer {
         databases.parts().tasks.spawn_short(async move {
             tokio::select! {
                 _ = sweep(server.clone()) => {}
+                () = early_tables::name_while_open(&server) => {}
                 () = engine.closed() => {}
             }
             server.plans.forget();

@@ -1,7 +1,11 @@
 //! Converts the tables that an early release has stored, and names those that need an operator (ADR 205).
 //!
 //! A conversion is a client's `ALTER TABLE … FORCE`. It is one transaction, so a crash or an error changes nothing.
+//!
+//! A fork or an import can bring such a table into a named database. There it is only named, because a conversion would
+//! set the schema of one tenant apart from those of the others.
 
+use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -11,15 +15,13 @@ use tidegate_engine::builtins::DEFINITIONS_TABLE;
 use tidegate_engine::protocol::Protocol;
 use tidegate_engine::{Engine, Error, Role, disk};
 use tidegate_front::error::WireError;
-use tidegate_mysql_dialect::MysqlError;
+use tidegate_mysql_dialect::{Definitions, MysqlError};
 use tidegate_mysql_functions::errors;
-use tidegate_mysql_schema::column_type::quote_name;
-use tidegate_mysql_schema::upgrade::{EarlyTable, early_tables};
-use tokio::sync::watch;
+use tidegate_mysql_schema::upgrade::{EarlyTable, early_table, early_tables};
 
 use crate::{MysqlServer, Script};
 
-/// The role, the members and the schema are looked at so often.
+/// The members and the disk are asked so often while a conversion waits for them, and the schema is read no more often.
 const PERIOD: Duration = Duration::from_millis(500);
 /// A pause is so many times as long as the work before it, which may have held the write lock or read a large schema.
 const PAUSE_FACTOR: u32 = 20;
@@ -29,33 +31,34 @@ const SETBACKS_MAX: u32 = 2;
 /// The copy of a table, its new indexes and the log of both take at most so many times the size of the database.
 const SPACE_FACTOR: u64 = 4;
 
+/// The tables that remain, by the names of the databases that have any.
+pub type EarlyTables = BTreeMap<String, Vec<EarlyTable>>;
+
 #[derive(Default)]
 struct Setbacks {
     errors: u32,
     has_lacked_space: bool,
+    /// The conversion of each of these tables has failed for the given reason.
+    failures: BTreeMap<String, &'static str>,
 }
 
-/// Runs until shutdown begins. `left` holds the tables that this node does not convert by itself.
-pub async fn convert_early_tables(
-    server: Arc<MysqlServer>,
-    left: watch::Sender<Vec<EarlyTable>>,
-) -> Result<(), Infallible> {
+/// Takes the tables of a named database out of the alarm when it is dropped.
+struct Named<'a>(&'a MysqlServer);
+
+impl Drop for Named<'_> {
+    fn drop(&mut self) {
+        publish(self.0, Vec::new());
+    }
+}
+
+/// Attends to `default` until shutdown begins.
+pub async fn convert_early_tables(server: Arc<MysqlServer>) -> Result<(), Infallible> {
     let mut slot = server.front.engine.clone();
     let converting = async {
         loop {
             let engine = slot.opened().await;
-            let attending = async {
-                while let Err(error) = attend(&server, &engine, &left).await {
-                    tracing::debug!(
-                        error = error.message,
-                        "early MySQL tables could not be examined"
-                    );
-                    tokio::time::sleep(PERIOD).await;
-                }
-                std::future::pending().await
-            };
             tokio::select! {
-                () = attending => {}
+                () = attend_patiently(&server, &engine) => {}
                 () = slot.closed() => {}
             }
         }
@@ -64,44 +67,96 @@ pub async fn convert_early_tables(
     Ok(())
 }
 
+/// Names the tables of a named database, and never returns. The caller must drop it when the database closes.
+pub(crate) async fn name_while_open(server: &Arc<MysqlServer>) {
+    // The client that has opened the database reads its definitions meanwhile, so they are not read twice.
+    tokio::time::sleep(PERIOD).await;
+    let _named = Named(server);
+    let engine = server.front.engine.clone().opened().await;
+    attend_patiently(server, &engine).await;
+}
+
+/// Refuses a conversion that nobody has ordered, unless the table is early and has no obstacle in these definitions.
+pub(crate) fn require_convertible(name: &str, seen: &Definitions) -> Result<(), MysqlError> {
+    let why = match seen.stored(name).and_then(|it| early_table(it, seen)) {
+        Some(table) => table.obstacle,
+        None => Some("another client has converted or dropped it"),
+    };
+    why.map_or(Ok(()), |why| {
+        Err(MysqlError::of(errors::UNKNOWN_ERROR, why))
+    })
+}
+
+/// Never returns.
+async fn attend_patiently(server: &Arc<MysqlServer>, engine: &Arc<Engine>) {
+    while let Err(error) = attend(server, engine).await {
+        tracing::debug!(
+            error = error.message,
+            "early MySQL tables could not be examined"
+        );
+        tokio::time::sleep(PERIOD).await;
+    }
+    std::future::pending().await
+}
+
 /// Returns when this node is the primary, and the database has no early table. A replica may yet receive some.
-async fn attend(
-    server: &Arc<MysqlServer>,
-    engine: &Arc<Engine>,
-    left: &watch::Sender<Vec<EarlyTable>>,
-) -> Result<(), WireError> {
-    let (mut has_tried, mut setbacks) = (false, Setbacks::default());
-    let (mut examined, mut next) = (None, Instant::now());
+async fn attend(server: &Arc<MysqlServer>, engine: &Arc<Engine>) -> Result<(), WireError> {
+    let (mut schemas, mut roles) = (engine.schema_changes(), engine.role_changes());
+    let (mut has_tried, mut setbacks) = (server.id().is_some(), Setbacks::default());
     loop {
-        let (leads, version) = (engine.role() == Role::Primary, engine.schema_version());
-        let began = Instant::now();
-        if examined != Some(version) {
-            let tables = match engine.has_name(DEFINITIONS_TABLE) {
-                true => early_tables(&*server.plans.definitions(engine).await?),
-                false => Vec::new(),
-            };
-            left.send_replace(tables);
-            examined = Some(version);
-        }
-        let pause = PERIOD.max(began.elapsed() * PAUSE_FACTOR).min(PAUSE_MAX);
-        if leads && left.borrow().is_empty() {
-            let has_tables = engine.has_name(DEFINITIONS_TABLE);
-            if has_tables && !engine.off_thread(Engine::has_tried_mysql_tables).await? {
-                engine.off_thread(Engine::note_mysql_tables_tried).await?;
+        schemas.mark_unchanged();
+        roles.mark_unchanged();
+        let (leads, began) = (engine.role() == Role::Primary, Instant::now());
+        let tables = remaining(server, engine, &setbacks).await?;
+        let mut pause = PERIOD.max(began.elapsed() * PAUSE_FACTOR).min(PAUSE_MAX);
+        publish(server, tables.clone());
+        let is_due = leads && !has_tried && engine.has_name(DEFINITIONS_TABLE);
+        if is_due {
+            let began = Instant::now();
+            has_tried = engine.off_thread(Engine::has_tried_mysql_tables).await?
+                || convert(server, engine, &tables, &mut setbacks).await?;
+            if !has_tried {
+                pause = pause.max(began.elapsed() * PAUSE_FACTOR);
             }
+        }
+        if leads && tables.is_empty() {
             return Ok(());
         }
-        if leads && !has_tried && next <= Instant::now() {
-            has_tried = engine.off_thread(Engine::has_tried_mysql_tables).await?;
-            let is_upgraded = |it: &Engine| it.require_members(Protocol::V6, "a conversion");
-            if !has_tried && engine.off_thread(is_upgraded).await.is_ok() {
-                let (tables, began) = (left.borrow().clone(), Instant::now());
-                has_tried = convert(server, engine, &tables, &mut setbacks).await?;
-                next = Instant::now() + began.elapsed() * PAUSE_FACTOR;
+        if !is_due {
+            tokio::select! {
+                _ = schemas.changed() => {}
+                _ = roles.changed() => {}
             }
         }
         tokio::time::sleep(pause).await;
     }
+}
+
+async fn remaining(
+    server: &MysqlServer,
+    engine: &Arc<Engine>,
+    setbacks: &Setbacks,
+) -> Result<Vec<EarlyTable>, WireError> {
+    if !engine.has_name(DEFINITIONS_TABLE) {
+        return Ok(Vec::new());
+    }
+    let mut tables = early_tables(&*server.plans.definitions(engine).await?);
+    for table in &mut tables {
+        table.obstacle = table
+            .obstacle
+            .or(setbacks.failures.get(&table.name).copied());
+    }
+    Ok(tables)
+}
+
+fn publish(server: &MysqlServer, tables: Vec<EarlyTable>) {
+    let database = server.name().unwrap_or_default();
+    server.early_tables.send_modify(|all| {
+        match tables.is_empty() {
+            true => all.remove(database),
+            false => all.insert(database.to_owned(), tables),
+        };
+    });
 }
 
 /// Returns false if the attempt must be repeated, because the cluster or the disk could not take it at the moment.
@@ -111,6 +166,10 @@ async fn convert(
     tables: &[EarlyTable],
     setbacks: &mut Setbacks,
 ) -> Result<bool, WireError> {
+    let is_upgraded = |it: &Engine| it.require_members(Protocol::V6, "a conversion");
+    if !tables.is_empty() && engine.off_thread(is_upgraded).await.is_err() {
+        return Ok(false);
+    }
     for EarlyTable { name, .. } in tables.iter().filter(|it| it.obstacle.is_none()) {
         if !engine.off_thread(has_space).await? {
             if !std::mem::replace(&mut setbacks.has_lacked_space, true) {
@@ -133,6 +192,7 @@ async fn convert(
                     error = error.message,
                     "a MySQL table of an early release stays as it is"
                 );
+                setbacks.failures.insert(name.clone(), reason(&error));
             }
         }
     }
@@ -148,7 +208,7 @@ async fn force(server: &Arc<MysqlServer>, table: &str) -> Result<(), MysqlError>
         server.default_name(),
     ))
     .await?;
-    let outcome = Box::pin(script.run(&format!("ALTER TABLE {} FORCE", quote_name(table)))).await;
+    let outcome = Box::pin(script.convert(table)).await;
     script.close().await;
     outcome
 }
@@ -163,8 +223,25 @@ fn may_pass(error: &MysqlError) -> bool {
     error.is(errors::LOCK_DEADLOCK) || error.is(errors::RECORD_FILE_FULL)
 }
 
+/// Describes a failure for the alarm, which must not show the values of rows.
+fn reason(error: &MysqlError) -> &'static str {
+    match error.code() {
+        errors::DUP_ENTRY => {
+            "rows would collide in a key, and CHECK TABLE … FOR UPGRADE lists them"
+        }
+        errors::CHECK_CONSTRAINT_VIOLATED => "rows break a CHECK, and CHECK TABLE lists them",
+        errors::NO_REFERENCED_ROW => {
+            "rows lack their parent, and PRAGMA foreign_key_check lists them"
+        }
+        _ => "its conversion has failed, and the log of the primary says why",
+    }
+}
+
 fn has_space(engine: &Engine) -> Result<bool, Error> {
     let store = engine.store();
     let bytes = std::fs::metadata(store.database_path())?.len() + store.log_bytes();
-    Ok(disk::space(store.dir())?.free_bytes / SPACE_FACTOR > bytes)
+    match disk::require_space(store.dir(), bytes.saturating_mul(SPACE_FACTOR)) {
+        Err(Error::NoSpace(_)) => Ok(false),
+        checked => checked.map(|()| true),
+    }
 }

@@ -72,7 +72,7 @@ use parking_lot::Mutex;
 pub use tidegate_mysql_dialect as sql;
 pub use tidegate_mysql_wire::fuzzing;
 
-pub use early_tables::convert_early_tables;
+pub use early_tables::{EarlyTables, convert_early_tables};
 pub use listener::serve;
 pub use script::Script;
 pub use session::defaults::NodeDefaults;
@@ -88,6 +88,7 @@ use tidegate_engine::tenant::Tenant;
 use tidegate_front::Frontend;
 use tidegate_front::guards::Guards;
 use tidegate_node::config::MysqlConfig;
+use tokio::sync::watch;
 
 /// The state that the MySQL connections of one database share. That of `default` leads to the others.
 pub struct MysqlServer {
@@ -113,6 +114,8 @@ pub struct MysqlServer {
     empty: OnceLock<Arc<Self>>,
     /// A task sweeps the temporary tables of its named database.
     is_swept: AtomicBool,
+    /// The servers of all databases share this.
+    early_tables: watch::Sender<EarlyTables>,
 }
 
 /// The database of a server.
@@ -143,6 +146,7 @@ impl MysqlServer {
             named: Mutex::default(),
             empty: OnceLock::new(),
             is_swept: AtomicBool::new(false),
+            early_tables: watch::Sender::default(),
         }
     }
 
@@ -150,6 +154,15 @@ impl MysqlServer {
     #[must_use]
     pub fn with_defaults(self, defaults: NodeDefaults) -> Self {
         Self { defaults, ..self }
+    }
+
+    /// The server publishes in this channel which early tables remain.
+    #[must_use]
+    pub fn with_early_tables(self, early_tables: watch::Sender<EarlyTables>) -> Self {
+        Self {
+            early_tables,
+            ..self
+        }
     }
 
     /// The longest statement that the engine takes; 0 while it is closed.

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use tidegate_access::auth::{Scope, Who};
 use tidegate_mysql_dialect::MysqlError;
+use tidegate_mysql_schema::column_type::quote_name;
 use tidegate_mysql_wire::literals::{Rules, next};
 use tidegate_mysql_wire::login::can;
 use tidegate_mysql_wire::sql_mode::check_dates;
@@ -90,6 +91,13 @@ impl Script {
             answer?;
         }
         Ok(())
+    }
+
+    /// Converts an early table, unless it has an obstacle in the schema that the conversion's transaction sees.
+    pub(crate) async fn convert(&mut self, table: &str) -> Result<(), MysqlError> {
+        self.session.converted_table = Some(table.to_owned());
+        self.run(&format!("ALTER TABLE {} FORCE", quote_name(table)))
+            .await
     }
 
     /// Returns the value of `LAST_INSERT_ID()`.

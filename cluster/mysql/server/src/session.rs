@@ -82,6 +82,8 @@ pub struct Session {
     is_released: bool,
     /// The time at which `sql.statement_timeout` ends its running programs.
     program_deadline: Option<Instant>,
+    /// The node itself converts this early table, and no operator has agreed to any consequence.
+    pub(crate) converted_table: Option<String>,
 }
 
 impl Session {
@@ -113,6 +115,7 @@ impl Session {
             enforces_grouping: false,
             is_released: false,
             program_deadline: None,
+            converted_table: None,
         }
     }
 

@@ -80,7 +80,10 @@ impl Writer<'_> {
             steps.extend(self.missing_markers(&new));
         }
         if alter.options.force && alter.clauses.is_empty() {
-            steps.splice(..0, upgrade::collision_checks(&old, &new));
+            steps.splice(
+                ..0,
+                upgrade::collision_checks(&old, &new, self.context.definitions),
+            );
         }
         if let Some(next) = new
             .next_id

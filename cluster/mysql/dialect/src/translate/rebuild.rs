@@ -34,6 +34,16 @@ fn renames(old: &Table, new: &Table, from: &[Option<String>]) -> Vec<Step> {
     new.columns.iter().zip(from).filter_map(rename).collect()
 }
 
+/// Returns whether each old column keeps its name and its position.
+fn keeps_places(old: &Table, new: &Table, from: &[Option<String>]) -> bool {
+    let mut now = new.columns.iter().zip(from);
+    old.columns.iter().all(|before| {
+        now.next().is_some_and(|(column, from)| {
+            column.name == before.name && from.as_ref() == Some(&before.name)
+        })
+    })
+}
+
 impl Writer<'_> {
     /// The steps that give a table another text. `from` has the old name of each new column.
     pub(super) fn rebuild(
@@ -56,9 +66,20 @@ impl Writer<'_> {
             let drop = format!("DROP TABLE /* {REBUILT} */ {name}");
             steps = vec![ddl(drop), ddl(table_sql(new, &old.name)?)];
         }
+        // The engine renames no table while a trigger names one that is absent. A trigger's text is created again only
+        // where it means the same as before.
+        let beside = match keeps_places(old, new, from) {
+            true => definitions.triggers_beside(&old.name),
+            false => Vec::new(),
+        };
+        let drops = beside
+            .iter()
+            .map(|(name, _)| ddl(format!("DROP TRIGGER {}", names::quote(name))));
+        steps.splice(..0, drops);
         steps.extend(self.indexes_again(old, new));
         steps.extend(trigger_markers(&old.name, definitions));
         steps.extend(self.context.definitions.triggers(&old.name).map(ddl));
+        steps.extend(beside.iter().map(|(_, sql)| ddl(*sql)));
         if self.context.foreign_key_checks {
             steps.extend(self.reference_checks(old, new));
         }

@@ -26,6 +26,7 @@ use super::functions::calls_functions;
 use super::outcome::Outcome;
 use super::step::{shown, writes};
 use super::{Destination, Execution};
+use crate::early_tables::require_convertible;
 use crate::error::ends_transaction;
 use crate::locks::{impatience_of, is_locking, locks_of_definition, whole_tables};
 use crate::plans::Schema;
@@ -347,6 +348,9 @@ impl Execution<'_> {
             }
         }
         let mut seen = self.transaction.definitions_seen(self.session).await?;
+        if let Some(table) = &self.session.converted_table {
+            require_convertible(table, &seen)?;
+        }
         if let Some(table) = first.outline.copied.as_ref().and_then(|it| seen.stored(it))
             && self.is_unused(table).await?
         {
