@@ -69,6 +69,16 @@ impl Client {
         }
     }
 
+    /// Returns a client that reads the node's own copy of `default`, also if that is old, unverified or diverged.
+    pub fn inspecting(&self) -> Self {
+        let mut headers = HeaderMap::new();
+        headers.insert("tidegate-inspect", 1.into());
+        Self {
+            http: http(headers, DEADLINE),
+            ..self.clone()
+        }
+    }
+
     /// The same client, showing this token.
     pub fn with_token(&self, token: &str) -> Self {
         self.with_token_and_patience(token, DEADLINE)

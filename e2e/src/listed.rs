@@ -71,16 +71,16 @@ pub async fn run_soon(node: &Node, sql: &str) -> Result<()> {
     }
 }
 
-/// Counts the rows of table `t`, however old this node's copy is.
+/// Counts the rows of table `t` in this node's own copy.
 pub async fn count(node: &Node) -> Result<i64> {
-    let client = node.client().with_freshness("any");
+    let client = node.client().inspecting();
     let rows = client.execute("SELECT count(*) FROM t", &[]).await.rows()?;
     as_integer(&rows[0][0]).context("an integer")
 }
 
 /// Waits until table `t` has so many rows.
 pub async fn wait_count(node: &mut Node, rows: i64) -> Result<()> {
-    let client = node.client().with_freshness("any");
+    let client = node.client().inspecting();
     node.wait_for_rows("to hold the rows", LIMIT, async || {
         let found = client.execute("SELECT count(*) FROM t", &[]).await.rows();
         found.is_ok_and(|found| as_integer(&found[0][0]) == Some(rows))

@@ -63,7 +63,7 @@ impl Pair {
     /// Waits until the replica answers a query as the primary does.
     pub async fn wait_same(&mut self, query: &str, limit: Duration) -> Result<()> {
         let wanted = self.primary.client().execute(query, &[]).await.rows()?;
-        let client = self.replica.client().with_freshness("any");
+        let client = self.replica.client().inspecting();
         let what = format!("to answer {query:?} with {wanted:?}");
         self.replica
             .wait_for_rows(&what, limit, async || {

@@ -100,7 +100,7 @@ def disrupt_pair(space: Namespace, writes: Writes, select_second: Callable[[], N
             for _ in range(15):
                 time.sleep(1)
                 Client(space).execute("SELECT count(*) FROM t")
-            space.tidegate("promote", "tidegate-1")
+            space.tidegate("promote --accept-loss any", "tidegate-1")
         select_second()
     with writes.during("Replica's volume lost"):
         lose_volume(space, "tidegate-0")

@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use anyhow::{Context, Result, ensure};
-use serde_json::{Value, json};
+use anyhow::{Result, ensure};
 use tidegate_e2e::client::{Client, Outcome, as_integer};
 use tidegate_e2e::listed::{LIMIT, count, order, promote, run, run_soon, started, wait_state};
 use tidegate_e2e::managed::Managed;
@@ -304,7 +303,7 @@ async fn a_pair_promotes_only_with_the_loss_accepted_unless_the_old_primary_answ
     for accepted in [&[][..], &["--accept-loss", "1000"]] {
         let (code, said) = order(&nodes[0], "promote", accepted).await?;
         ensure!(
-            code != 0 && said.contains("acknowledged writes from 20"),
+            code != 0 && said.contains("has acknowledged since 20"),
             "{said}"
         );
     }
@@ -328,14 +327,14 @@ async fn a_diverged_or_unverified_copy_answers_no_client_and_can_be_saved() -> R
     for client in &clients {
         assert_eq!(client.execute(all, &[]).await.rows()?, right);
     }
-    let request = tidegate_e2e::client::plain_http().build()?;
-    let request = request.post(format!("{}/v1/execute", pair.replica.client().url()));
-    let request = request
-        .header("tidegate-inspect", "1")
-        .json(&json!({"stmt": {"sql": all}}));
-    let own: Value = request.send().await?.json().await?;
-    let own = own["result"]["rows"].as_array().context("rows")?;
-    ensure!(own.len() == right.len() && *own != Vec::from_iter(right.iter().map(|row| json!(row))));
+    let own = pair
+        .replica
+        .client()
+        .inspecting()
+        .execute(all, &[])
+        .await
+        .rows()?;
+    ensure!(own.len() == right.len() && own != right);
     pair.primary.kill()?;
     for client in &clients {
         require_refusal(&client.execute(all, &[]).await, "backup --file")?;

@@ -56,9 +56,9 @@ async fn a_replica_is_promoted_when_its_primary_is_dead_and_everybody_follows_it
 
     first.kill()?;
     let pid = second.pid();
-    let said = promote(second, &[]).await?;
+    let said = promote(second, &["--accept-loss", "any"]).await?;
     ensure!(
-        said.contains("n2 is the primary in epoch 2. No known loss"),
+        said.contains("n2 is the primary in epoch 2. The loss is unknown"),
         "{said}"
     );
     ensure!(
@@ -94,10 +94,10 @@ async fn a_replica_is_promoted_when_its_primary_is_dead_and_everybody_follows_it
     let last = &history["epochs"][1];
     ensure!(last["node"] == "n2" && last["epoch"] == 2, "{said}");
     let why = last["why"].as_str().unwrap_or_default();
-    ensure!(why.contains("promotion; no known loss"), "{why}");
+    ensure!(why.contains("promotion; the loss is unknown"), "{why}");
     let (code, said) = order(third, "history", &[]).await?;
     ensure!(
-        code == 0 && said.contains("promotion; no known loss"),
+        code == 0 && said.contains("promotion; the loss is unknown"),
         "{said}"
     );
     stop_and_compare(&mut [second, first, third])
@@ -135,10 +135,10 @@ async fn a_promotion_that_may_lose_something_is_refused_until_it_is_accepted() -
         ensure!(status(&client, "role").await == "replica");
         ensure!(status(&client, "epoch").await == "1");
     }
-    // The one that holds more knows of nothing that it lacks.
-    let said = promote(third, &[]).await?;
+    // The one that holds more knows of no change that it lacks.
+    let said = promote(third, &["--accept-loss", "any"]).await?;
     ensure!(
-        said.contains("n3 is the primary in epoch 2. No known loss"),
+        said.contains("n3 is the primary in epoch 2") && !said.contains("more changes"),
         "{said}"
     );
     second.wait_ready(READY_LIMIT).await?;
@@ -546,6 +546,6 @@ async fn a_node_killed_while_it_is_promoted_is_a_replica_or_the_primary() -> Res
 
 async fn count_of(client: &tidegate_e2e::Client, table: &str) -> Option<i64> {
     let query = format!("SELECT count(*) FROM {table}");
-    let rows = client.execute(&query, &[]).await.rows().ok()?;
+    let rows = client.inspecting().execute(&query, &[]).await.rows().ok()?;
     as_integer(&rows[0][0])
 }

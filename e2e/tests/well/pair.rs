@@ -45,7 +45,7 @@ async fn replaced(dir: &Path) -> Result<[Node; 2]> {
     second.wait_ready(READY_LIMIT).await?;
     wait_count(&mut second, 0).await?;
     first.kill()?;
-    let said = promote(&second, &[]).await?;
+    let said = promote(&second, &["--accept-loss", "any"]).await?;
     ensure!(said.contains("n2 is the primary in epoch 2"), "{said}");
     run(&second, "INSERT INTO t VALUES (1)").await?;
     first.spawn()?;
@@ -165,7 +165,7 @@ async fn the_pair_of_the_manual_has_one_primary_after_the_failover_of_the_manual
     write(1, "INSERT INTO t VALUES (1)").await?;
     pair.kill(0)?;
     let url = pair.clients[1].url();
-    let (code, said) = tidegate(&["promote", &url], LIMIT).await?;
+    let (code, said) = tidegate(&["promote", &url, "--accept-loss", "any"], LIMIT).await?;
     ensure!(code == 0, "{said}");
     pair.start(0)?;
     pair.wait(0, "role", "replica").await?;

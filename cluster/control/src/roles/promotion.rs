@@ -241,8 +241,8 @@ impl Loss {
                 changes => format!("; {holder}, at {}, has {changes} more changes", self.head),
             };
             return format!(
-                "the loss is unknown: {holder} may have acknowledged writes from {since} on that this node, at {}, \
-                 lacks{least}",
+                "the loss is unknown: writes that {holder} has acknowledged since {since} may be missing on this node, \
+                 which is at {}{least}",
                 self.applied
             );
         }
@@ -250,7 +250,7 @@ impl Loss {
             return format!("no known loss ({holder} was at {}{heard})", self.head);
         }
         format!(
-            "would be lost from {holder}: {} or more transactions, {} changes, {:.1} s from {since} on ({holder} \
+            "would be lost from {holder}: {} or more transactions, {} changes, {:.1} s since {since} ({holder} \
              was at {}{heard}; this node at {})",
             self.transactions, self.changes, self.seconds, self.head, self.applied
         )

@@ -99,7 +99,7 @@ fn a_silent_primary_that_could_go_on_alone_leaves_the_loss_unknown_from_the_last
         let loss = judged(&own, peers, &heard(20, 0)).unwrap();
         assert!(!loss.is_accepted(Some(Accept::Transactions(u64::MAX))));
         assert!(loss.missing_since_ms.is_some_and(|ms| ms > 50_000));
-        assert!(loss.text().contains("from 1970-01-01"), "{}", loss.text());
+        assert!(loss.text().contains("since 1970-01-01"), "{}", loss.text());
     }
     let behind = judged(&own, vec![silent(0)], &heard(27, 3)).unwrap();
     assert_eq!(behind.missing_since_ms, Some(5_000));
