@@ -5,7 +5,7 @@ use std::path::Path;
 use tidegate_engine::{Options, statement_gate};
 
 use crate::autosize::Sizes;
-use crate::config::Config;
+use crate::config::{Config, Mode, Synchronous};
 
 /// What the engine is opened with.
 pub fn engine_options(config: &Config, sizes: &Sizes) -> Options {
@@ -41,7 +41,10 @@ pub fn engine_options(config: &Config, sizes: &Sizes) -> Options {
         protects_migrations: config.databases.protect_migrations,
         checksums: config.scrub.checksums,
         slow_statement: config.log.slow_statement,
-        overlaps_syncs: config.cluster.overlap_syncs && config.may_overlap_syncs(),
+        overlaps_syncs: config.cluster.overlap_syncs
+            && config.cluster.mode == Mode::Managed
+            && config.cluster.ack != Some(0)
+            && sql.synchronous == Synchronous::Full,
         limits: statement_gate::Limits {
             sql_bytes_max: sql.sql_bytes_max,
             nesting_max: sql.nesting_max,

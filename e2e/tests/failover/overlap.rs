@@ -12,7 +12,7 @@ use tidegate_e2e::node::{signal, tidegate};
 use tidegate_e2e::paths::contains;
 use tidegate_e2e::skipped::skip;
 use tidegate_e2e::waiting::Wait;
-use tidegate_e2e::{Node, NodeOptions, Outcome};
+use tidegate_e2e::{Node, Outcome};
 use tokio::task::JoinHandle;
 
 const MARK: &str = "the-row-of-the-held-commit";
@@ -33,12 +33,7 @@ struct Cluster {
 impl Cluster {
     async fn start() -> Result<Self> {
         let dir = tidegate_e2e::scratch()?;
-        let mut all = Managed::start(
-            dir.path(),
-            &["n1", "n2", "w"],
-            &["--ack=1", "--overlap-syncs"],
-        )
-        .await?;
+        let mut all = Managed::start(dir.path(), &["n1", "n2", "w"], &[]).await?;
         all.wait_ready().await?;
         let at = all.primary().await?;
         all.wait_in_sync(at, 2).await?;
@@ -293,18 +288,6 @@ async fn nothing_is_offered_while_failover_is_paused() -> Result<()> {
         ensure!(code == 0, "{said}");
         cluster.wait_offering(is_offering).await?;
     }
-    Ok(())
-}
-
-#[tokio::test]
-async fn the_flag_is_refused_in_static_mode() -> Result<()> {
-    let dir = tidegate_e2e::scratch()?;
-    let mut options = NodeOptions::primary("n1", &dir.path().join("n1"))?;
-    options.extra.push("--overlap-syncs".to_owned());
-    let mut node = Node::start(options)?;
-    until("the node to end", async || Ok(!node.is_running())).await?;
-    let log = node.log();
-    ensure!(log.contains("overlap") && log.contains("managed"), "{log}");
     Ok(())
 }
 

@@ -6,7 +6,7 @@ use tidegate_access::tls::names;
 use tidegate_replica::dial::{WITHOUT_TLS, asks_for_tls};
 
 use super::reader::{Reader, valid_id};
-use super::{Config, Mode, RoleSetting, Synchronous};
+use super::{Config, Mode, RoleSetting};
 
 impl Config {
     /// Reports every rule that is broken.
@@ -28,7 +28,6 @@ impl Config {
         }
         self.check_peers(read);
         self.check_priorities(read);
-        self.check_overlap(read);
         if self.restore_if_empty {
             self.check_restore_if_empty(read);
         }
@@ -50,25 +49,6 @@ impl Config {
             read.problem(
                 "cluster.switch_back_after",
                 "needs cluster.priorities, and must be at least 1s",
-            );
-        }
-    }
-
-    /// Returns whether replicas may sync a commit while the primary does.
-    pub fn may_overlap_syncs(&self) -> bool {
-        self.cluster.mode == Mode::Managed
-            && self.cluster.ack != Some(0)
-            && self.sql.synchronous == Synchronous::Full
-    }
-
-    /// Only an operator who has asked for overlapping syncs is told that the node cannot have them.
-    fn check_overlap(&self, read: &mut Reader<'_>) {
-        let is_asked_for =
-            self.cluster.overlap_syncs && read.low.get("cluster.overlap_syncs").is_some();
-        if is_asked_for && !self.may_overlap_syncs() {
-            read.problem(
-                "cluster.overlap_syncs",
-                "needs cluster.mode = \"managed\", cluster.ack other than 0, and sql.synchronous = \"full\"",
             );
         }
     }
@@ -173,10 +153,10 @@ impl Config {
             if is_managed_role {
                 read.problem("cluster.role", "requires cluster.mode = \"managed\"");
             }
-            if self.cluster.goes_on == Some(true) && self.cluster.ack.is_some() {
+            if self.cluster.goes_on == Some(true) {
                 read.problem(
                     "cluster.ack_when_alone",
-                    "`go_on` beside a number in cluster.ack needs cluster.mode = \"managed\". With `ack = \"auto\"` \
+                    "`go_on` needs cluster.mode = \"managed\". With `ack = \"auto\"` \
                      a static primary goes on without its replicas",
                 );
             }
