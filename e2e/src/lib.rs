@@ -23,6 +23,7 @@ pub mod place;
 pub mod plant;
 pub mod proxy;
 pub mod pushing;
+pub mod quarantined;
 pub mod readiness;
 pub mod released;
 pub mod rng;

@@ -40,6 +40,7 @@ use crate::store::Store;
 use crate::store::staging::Staging;
 
 pub mod adopt;
+pub mod inert;
 pub mod quarantine;
 pub mod restored;
 pub mod small;

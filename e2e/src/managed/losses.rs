@@ -12,6 +12,7 @@ use tidegate_engine::snapshot::quarantine;
 use crate::checker::Stored;
 use crate::client::Client;
 use crate::node::Node;
+use crate::quarantined;
 use crate::scenario::freshness;
 use crate::workload::{self, Ledgers};
 
@@ -77,7 +78,7 @@ fn set_aside(node: &Node) -> Result<Vec<i64>> {
         ensure!(quarantine::is_whole(&path)?, "{}", path.display());
         let mut statements = workload::setup();
         statements.extend(freshness::SETUP.map(str::to_owned));
-        statements.push(std::fs::read_to_string(path)?);
+        statements.push(quarantined::statements(&std::fs::read_to_string(path)?));
         let held = Stored::of_statements(&statements)?;
         keys.extend(held.rows("SELECT key FROM set_items", |row| row.get::<_, i64>(0))?);
     }

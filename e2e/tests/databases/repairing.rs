@@ -109,9 +109,9 @@ async fn has_kept(node: &Node, database: &str, value: i64) -> Result<()> {
     let folder = kept(&dir_for(node, database).await?)?;
     let former = rusqlite::Connection::open(folder.join("tidegate.db"))?;
     if let Ok(rows) = std::fs::read_to_string(folder.join("rows.sql")) {
-        former.execute_batch(&format!(
-            "CREATE TABLE t (id INTEGER PRIMARY KEY, v); {rows}"
-        ))?;
+        former.execute_batch("CREATE TABLE t (id INTEGER PRIMARY KEY, v)")?;
+        ensure!(former.execute_batch(&rows).is_err(), "it runs unedited");
+        former.execute_batch(&tidegate_e2e::quarantined::statements(&rows))?;
     }
     assert_eq!(
         former.query_row(VALUE, [], |row| row.get::<_, i64>(0))?,

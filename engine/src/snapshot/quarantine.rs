@@ -4,16 +4,17 @@
 //! knows what they would mean after what was written elsewhere, and never dropped in silence.
 //! Before such a copy is replaced, its tail is written into a file that people can read: the
 //! schema statements in it, and each row it touched as this copy has it at its head, or that
-//! the row is gone. It is SQL, but not to be run unread: triggers would fire, and what the
+//! the row is gone. It is SQL that [cannot run](super::inert) unedited, because what the
 //! rows meant may have changed.
 //!
 //! ```text
-//! -- Tidegate quarantine 1
-//! -- (who, where, why: lines of the caller; a warning)
+//! -- Tidegate quarantine 2
+//! (a warning, and a statement that fails)
+//! -- (who, where, why: lines of the caller)
 //! -- after 1042 up to 1077
-//! ALTER TABLE t ADD COLUMN b;
-//! INSERT OR REPLACE INTO "t"("rowid", "a") VALUES (7, 'x');
-//! DELETE FROM "t" WHERE "rowid" = 8;
+//! -- > ALTER TABLE t ADD COLUMN b;
+//! -- > INSERT OR REPLACE INTO "t"("rowid", "a") VALUES (7, 'x');
+//! -- > DELETE FROM "t" WHERE "rowid" = 8;
 //! -- user_version 3, application_id 0, and all triggers:
 //! -- CREATE TRIGGER …
 //! -- counts transactions=3 statements=1 rows=1 deleted=1
@@ -30,6 +31,7 @@ use std::path::{Path, PathBuf};
 
 use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 
+use super::inert;
 use crate::adapter::Connection;
 use crate::batch::finals;
 use crate::batch::plan;
@@ -49,8 +51,6 @@ use crate::value::ValueRef;
 
 /// Name of the folder inside a data directory.
 pub const QUARANTINE_DIR: &str = "quarantine";
-
-const WARNING: &str = "-- Do not run this file on the live database. Its row ids may belong to newer rows, which it would replace or delete.";
 
 /// Keys looked up at a time.
 const KEYS_AT_ONCE: usize = 1024;
@@ -101,11 +101,10 @@ pub fn write(
     create_dir(&dir)?;
     let path = dir.join(format!("after-{from}-up-to-{to}.sql"));
     let mut file = Writing::begin(&path)?;
-    file.line("-- Tidegate quarantine 1")?;
+    file.line(inert::HEAD)?;
     for line in about {
         file.line(&format!("-- {}", line.replace(['\n', '\r'], " ")))?;
     }
-    file.line(WARNING)?;
     file.line(&format!("-- after {from} up to {to}"))?;
     file.counts.transactions = transactions;
     view.with(|connection| write_items(connection, &mut file, &items))?;
@@ -229,7 +228,7 @@ fn write_items(connection: &mut Connection, file: &mut Writing, items: &[LogItem
     for item in items {
         if let LogItem::Ddl(ddl) = item {
             file.counts.statements += 1;
-            file.line(&format!("{};", ddl.sql.trim_end().trim_end_matches(';')))?;
+            file.statement(&format!("{};", ddl.sql.trim_end().trim_end_matches(';')))?;
         }
     }
     for (table, keys) in plan::plan(items)?.puts {
@@ -280,7 +279,7 @@ fn write_rows(
     let (table, columns) = (shape.quoted_name(), shape.column_list());
     let gone = |file: &mut Writing, key: i64| {
         file.counts.deleted += 1;
-        file.line(&format!("DELETE FROM {table} WHERE {rowid} = {key};"))
+        file.statement(&format!("DELETE FROM {table} WHERE {rowid} = {key};"))
     };
     connection.query(&list_query(shape), &[json_list(keys).into()], |row| {
         let key = row.integer(0)?;
@@ -295,7 +294,7 @@ fn write_rows(
             push_literal(&mut line, value);
         }
         line.push_str(");");
-        file.line(&line)
+        file.statement(&line)
     })?;
     for absent in wanted {
         gone(file, absent)?;
@@ -362,6 +361,10 @@ impl Writing {
             self.file.write_all(bytes)?;
         }
         Ok(())
+    }
+
+    fn statement(&mut self, sql: &str) -> Result<()> {
+        self.line(&inert::comment_out(sql))
     }
 
     fn finish(mut self, data_dir: &Path) -> Result<Counts> {

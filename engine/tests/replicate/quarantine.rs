@@ -81,7 +81,7 @@ fn a_tail_in_quarantine_says_all_that_its_copy_held() {
     assert!(text.contains("-- n1 was replaced\n"), "{text}");
     let copy = &bench.pair.replica.store;
     let mut connection = copy.internal().unwrap();
-    for line in text.lines().filter(|line| !line.starts_with("--")) {
+    for line in text.lines().filter_map(|line| line.strip_prefix("-- > ")) {
         connection.execute(line, &[]).unwrap();
     }
     assert_eq!(rows(store), rows(copy));

@@ -13,6 +13,7 @@ use tidegate_engine::damage::{self, Damage, Kind};
 use tidegate_engine::disk::{self, DATABASE_FILE};
 use tidegate_engine::exits::Purpose;
 use tidegate_engine::schema::table_shape;
+use tidegate_engine::snapshot::inert;
 use tidegate_engine::{Engine, Error, ReadView, Result, ValueRef, clock, names, reals};
 
 use crate::proof::repair::KEPT_DIR;
@@ -27,8 +28,8 @@ pub(super) fn keep_rows(engine: &Engine, rows: &Touched) -> Result<()> {
         let mut file = BufWriter::new(options.open(folder.join("rows.sql"))?);
         writeln!(
             file,
-            "-- These rows were overwritten by a repair at position {}. DELETE stands for a row that was missing.\n\
-             -- Do not run this file unread: the rows may have been changed since.",
+            "{}\n-- These rows were overwritten by a repair at position {}. DELETE stands for a row that was missing.",
+            inert::HEAD,
             view.head()
         )?;
         for (table, keys) in rows {
@@ -91,7 +92,7 @@ fn write_rows(
             line = format!("INSERT OR REPLACE INTO {table}({columns}) VALUES ({values});");
             Ok(())
         })?;
-        writeln!(file, "{line}")?;
+        writeln!(file, "{}", inert::comment_out(&line))?;
     }
     Ok(())
 }

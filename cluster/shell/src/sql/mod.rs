@@ -123,6 +123,12 @@ impl Shell {
                 format!("{SCRIPTS_MAX} scripts are open: do they include each other with .read?");
             return Err(Failure::usage(message));
         }
+        if tidegate_engine::snapshot::inert::is_runnable_quarantine(text) {
+            return Err(Failure::failed(
+                "nothing was run: this is a quarantine file, whose row ids may belong to newer rows. Copy the rows \
+                 that you need from it into statements of your own",
+            ));
+        }
         let items = understood(text, name)?;
         self.scripts += 1;
         let outcome = match sqlite_dump::is_dump(&items) {
