@@ -7,6 +7,7 @@
 //! The record lasts until a snapshot replaces the file, a scrub finds that the damage is gone, or an operator accepts the
 //! file. Installing a snapshot [keeps](kept) a damaged file. What a node does about damage is not decided here.
 
+mod archive_stall;
 mod scrub;
 
 use std::path::Path;
@@ -15,6 +16,7 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 
+pub use self::archive_stall::stalls_archive;
 pub use self::scrub::{Depth, Scrub, Scrubbed};
 use crate::engine::Engine;
 use crate::error::{Error, Result};

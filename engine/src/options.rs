@@ -94,6 +94,8 @@ pub struct Options {
     pub overlaps_syncs: bool,
     /// The pages of the database file have checksums.
     pub checksums: bool,
+    /// An archive is to receive every commit.
+    pub is_archived: bool,
     /// A statement of a client that takes this long is logged.
     pub slow_statement: Duration,
     /// `DELETE FROM t` frees the pages of a table that has at least so many rows. Only tests change it.
@@ -150,6 +152,7 @@ impl Options {
             streaming: streaming::Limits::DEFAULT,
             strict_quotes: true,
             checksums: true,
+            is_archived: false,
             slow_statement: Duration::MAX,
             protects_migrations: false,
             overlaps_syncs: false,

@@ -10,7 +10,7 @@
 //!   high-water        highest durable position, see `high_water`
 //!   unconfirmed       the last commit may be one that the primary lacks, see `overlap`
 //!   incoming-sums/    page checksums, see `sums`
-//!   tidegate.db-damaged, tidegate.db-edited, damaged/  what was found wrong, and the files that are kept
+//!   tidegate.db-damaged, tidegate.db-edited, tidegate.db-unarchivable, damaged/  what was found wrong, and the files that are kept
 //!   control/          in a managed cluster, what this member has promised; the crate `cluster` keeps it
 //!   quarantine/       what only this copy held, see `quarantine`
 //!   unfinished        while a restore or an import fills it; the crate `cluster` keeps it
@@ -88,6 +88,15 @@ pub enum Synchronous {
     Normal,
 }
 
+/// Returns true if a data directory has a database, or one that its next opening installs.
+pub fn has_database(dir: &Path) -> bool {
+    let is_absent = match dir.join(DATABASE_FILE).metadata() {
+        Ok(file) => file.len() == 0,
+        Err(error) => error.kind() == std::io::ErrorKind::NotFound,
+    };
+    !is_absent || dir.join(staging::INSTALLING_DIR).exists()
+}
+
 /// An open data directory.
 pub struct Store {
     dir: PathBuf,
@@ -97,6 +106,8 @@ pub struct Store {
     pub(crate) leads: AtomicBool,
     /// An engine has found that the last commit may be unconfirmed.
     pub(crate) is_in_doubt: Arc<AtomicBool>,
+    /// Damage has kept the archiver from reading this copy's latest changes.
+    pub(crate) stalls_archive: AtomicBool,
     database: Database,
     /// None in a [scratch copy](Self::into_scratch).
     synchronous: Option<Synchronous>,
@@ -229,6 +240,7 @@ impl Store {
             kept: kept_reader::KeptReader::default(),
             leads: false.into(),
             is_in_doubt: Arc::default(),
+            stalls_archive: false.into(),
             database,
             synchronous: Some(synchronous),
             cache_kib,
@@ -241,6 +253,7 @@ impl Store {
             summary,
             _lock: lock,
         };
+        store.recall_archive_stall();
         Ok((store, connection))
     }
 

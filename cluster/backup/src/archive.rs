@@ -18,6 +18,7 @@ mod capture;
 mod chain;
 mod doubts;
 mod find;
+mod foresight;
 mod lookout;
 mod making;
 mod overtaking;
@@ -92,6 +93,10 @@ pub struct Archive {
     is_renewing: bool,
     /// Why this node's copy gives no base backup.
     copy_damage: Option<String>,
+    /// Why damage has kept the newest state from being read.
+    unreadable: Option<String>,
+    /// The changes up to here are archived, or were readable beside the damage.
+    foreseen: Seq,
     /// The nodes that were seen diverged since the last look.
     distrusted: BTreeSet<String>,
     doubts: Doubts,
@@ -148,6 +153,8 @@ impl Archive {
             loose_end: None,
             is_renewing: false,
             copy_damage: None,
+            unreadable: None,
+            foreseen: Seq::ZERO,
             sweep: Sweep::new(scratch, distrusted.clone()),
             lookout: Lookout::default(),
             distrusted,
@@ -394,7 +401,7 @@ impl Archive {
             self.looked = Some(now);
         }
         self.making.forget_problem();
-        self.copy_damage = None;
+        (self.copy_damage, self.unreadable) = (None, None);
         match &mut self.course {
             Course::Begin(_) => self.course = Course::Look,
             Course::GoOn(work) if !work.is_empty() => {

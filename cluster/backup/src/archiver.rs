@@ -304,6 +304,7 @@ impl Archiver {
                 let head = engine.head().borrow().seq;
                 archive.read(engine.store(), head, now, &is_closing)?;
             }
+            Some(engine) if reads => archive.foresee(engine.store()),
             _ => {}
         }
         prepared?;
@@ -312,7 +313,8 @@ impl Archiver {
             archive.make_ready(&self.scratch)?;
         }
         self.set_beside(archive.beside().filter(|_| reads));
-        archive.write(now)
+        archive.write(now)?;
+        archive.check_readable()
     }
 
     fn look(&self, archive: &mut Archive, now: Instant) -> Result<(), String> {

@@ -40,6 +40,7 @@ pub fn engine_options(config: &Config, sizes: &Sizes) -> Options {
         strict_quotes: sql.strict_quotes,
         protects_migrations: config.databases.protect_migrations,
         checksums: config.scrub.checksums,
+        is_archived: config.backup.is_some(),
         slow_statement: config.log.slow_statement,
         overlaps_syncs: config.cluster.overlap_syncs
             && config.cluster.mode == Mode::Managed

@@ -53,6 +53,7 @@ pub struct Ledger {
     counted_from: Seq,
     changed: u64,
     quiet: bool,
+    has_reindexed: bool,
 }
 
 /// A transaction that may now be committed.
@@ -107,6 +108,7 @@ impl Ledger {
             counted_from: before,
             changed: 0,
             quiet: false,
+            has_reindexed: false,
         })
     }
 
@@ -153,6 +155,16 @@ impl Ledger {
         self.quiet |= quiet;
     }
 
+    /// Notes a REINDEX, which changes nothing that the log describes.
+    pub(crate) fn reindexed(&mut self) {
+        self.has_reindexed = true;
+    }
+
+    /// Returns true if the transaction may have changed something other than the trees of indexes.
+    pub(crate) fn has_changes(&self, connection: &mut Connection) -> Result<bool> {
+        Ok(self.quiet || head(connection)? > self.before)
+    }
+
     /// Notes a ROLLBACK TO that may have taken counted changes back.
     pub fn undone(&mut self, connection: &mut Connection) -> Result<()> {
         self.counted_from = head(connection)?;
@@ -172,7 +184,7 @@ impl Ledger {
                 self.changed
             )));
         }
-        if self.quiet && head == self.before {
+        if (self.quiet || self.has_reindexed) && head == self.before {
             head = tick(connection)?;
         }
         Ok(Sealed {

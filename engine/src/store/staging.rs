@@ -32,7 +32,7 @@ use crate::sums::opening;
 use crate::sums::table::{self, SUMS_DIR};
 
 const INCOMING_PREFIX: &str = "incoming-";
-const INSTALLING_DIR: &str = "installing";
+pub(super) const INSTALLING_DIR: &str = "installing";
 
 /// A directory in which a database is made ready. Removed when dropped before it is
 /// installed.

@@ -59,6 +59,8 @@ pub(crate) enum Record {
     Accepted,
     /// The first edit that nobody has accepted.
     Unaccepted,
+    /// This damage keeps the archive from going on.
+    Unarchivable,
 }
 
 impl Kind {
@@ -112,6 +114,7 @@ impl Record {
             Self::Edited => "tidegate.db-edited",
             Self::Accepted => "tidegate.db-accepted",
             Self::Unaccepted => "tidegate.db-unaccepted",
+            Self::Unarchivable => "tidegate.db-unarchivable",
         }
     }
 
@@ -160,6 +163,7 @@ impl Record {
     pub(crate) fn remove_all(dir: &Path) -> Result<()> {
         Self::Accepted.remove(dir)?;
         Self::Unaccepted.remove(dir)?;
+        Self::Unarchivable.remove(dir)?;
         Self::Edited.remove(dir).and(Self::Damaged.remove(dir))
     }
 }

@@ -238,6 +238,7 @@ impl Shared {
         // A primary that hands over raises its fence before it gives up its lease, so the fence is read last.
         let lasts = self.files.lost().is_some()
             || matches!(self.check_lease(), Err(Error::Fenced(_)))
+            || self.has_no_second_copy()
             || self.is_excluded();
         let raised = self.fence.refuses_for().or_else(of_node);
         raised.unwrap_or((!lasts).then_some(Cause::Handover))

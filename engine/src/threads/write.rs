@@ -84,7 +84,10 @@ fn run_and_note(
         // REINDEX, and the PRAGMAs of the header.
         _ if statement.inspected.outline.verb == Verb::Other => {
             let result = statement::run(connection, statement, limits)?;
-            ledger.wrote(0, true);
+            match statement.inspected.kind {
+                Kind::Write(_) => ledger.reindexed(),
+                _ => ledger.wrote(0, true),
+            }
             (result, statement.values)
         }
         _ => write_rows(connection, ledger, gate.facts, statement, limits)?,

@@ -159,6 +159,16 @@ impl Reading {
     }
 }
 
+/// Reads the changes after a position, or all that the log has, only to learn whether that works. Returns the head.
+pub fn try_changes(store: &Store, after: Seq) -> Result<Seq> {
+    let mut connection = store.reader_for(Purpose::Local)?;
+    let mut view = ReadView::begin(&mut connection, store.gate())?;
+    let from = after.max(meta::floor(&mut view)?);
+    let (mut known, limits) = (FinalsKnown::default(), BatchLimits::default());
+    view.read_batch(from, &mut known, store.dir(), &limits)?;
+    Ok(view.head())
+}
+
 /// Makes durable what was read: with `synchronous = "normal"` the newest commits are in the kernel's memory only.
 /// The database in that data directory may be closed by now.
 pub fn sync(dir: &Path) -> Result<()> {

@@ -2,7 +2,7 @@
 //!
 //! | The copy | The archive |
 //! |---|---|
-//! | is damaged | gets log segments from it, but no base backup and no digests |
+//! | is damaged | gets log segments from it while their rows can be read, but no base backup and no digests |
 //! | was found diverged | gets a new base backup, if its newest state relies on that copy |
 //! | is the primary's, and was edited, accepted or reindexed | begins anew, because no log segment leads to its rows |
 

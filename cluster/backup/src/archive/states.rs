@@ -8,6 +8,7 @@ use tidegate_replica::archive::reading::{self, Also};
 use super::capture::Database;
 use super::tip::Tip;
 use super::{Archive, Course};
+use crate::soundness::COPY_DAMAGED;
 
 /// Of its time a node spends one part in so many on reading digests.
 const PROOF_SHARE: u32 = 100;
@@ -24,6 +25,7 @@ impl Archive {
         now: Instant,
         stop: &dyn Fn() -> bool,
     ) -> Result<(), String> {
+        self.unreadable = None;
         self.note_soundness(store)?;
         let (is_due, is_sound) = (self.is_due(now), self.copy_damage.is_none());
         let proof_due = is_sound && self.proof_due.is_none_or(|due| now >= due);
@@ -62,31 +64,79 @@ impl Archive {
                 self.repair.begun(&work.tip, self.pace.every, now);
             }
         }
-        self.after_reading(outcome)
+        let read_up_to = work.read_up_to();
+        self.after_reading(
+            store,
+            outcome,
+            also,
+            (read_up_to < head).then_some(read_up_to),
+        )
+    }
+
+    /// `left_at` is the position of the last state, if that is not the newest.
+    fn after_reading(
+        &mut self,
+        store: &Store,
+        outcome: Result<bool, EngineError>,
+        also: Also,
+        left_at: Option<Seq>,
+    ) -> Result<(), String> {
+        match outcome {
+            // So much waits for the destination that nothing more was read.
+            Ok(false) if let Some(position) = left_at => {
+                self.recall_end(position.get());
+                self.foresee(store);
+                Ok(())
+            }
+            Ok(_) => {
+                store.note_archive_progress();
+                Ok(())
+            }
+            Err(error @ (EngineError::Corrupt(_) | EngineError::Io(_))) if store.is_damaged() => {
+                // Digests and pages include rows that the archive has. The next turn reads without them.
+                if also == Also::Nothing {
+                    store.note_archive_stall();
+                    self.unreadable = Some(error.to_string());
+                }
+                // The states that were read before are still written, because they could not be read again.
+                self.make_ready(store.dir())
+            }
+            Err(error) => self.after_failure(error),
+        }
+    }
+
+    /// Fails if damage has kept the last [`Self::read`] from the newest state.
+    pub(crate) fn check_readable(&self) -> Result<(), String> {
+        self.unreadable.as_ref().map_or(Ok(()), |why| {
+            Err(format!(
+                "{COPY_DAMAGED}: the latest changes cannot be read ({why}), so this node refuses writes unless a \
+                 replica holds them: see `tidegate status`"
+            ))
+        })
     }
 
     fn read_first(&mut self, database: Database<'_>) -> Result<(), String> {
         if let Some(why) = &self.copy_damage {
+            // There is no base backup to which changes could be added.
+            database.store.note_archive_stall();
             return Err(why.clone());
         }
+        database.store.note_archive_progress();
         let first = database.whole().map_err(|error| error.to_string())?;
         reading::sync(database.store.dir()).map_err(|error| error.to_string())?;
         self.course = Course::Begin(Some(Box::new(first)));
         Ok(())
     }
 
-    fn after_reading(&mut self, outcome: Result<bool, EngineError>) -> Result<(), String> {
-        match outcome {
-            Ok(_) => Ok(()),
+    fn after_failure(&mut self, error: EngineError) -> Result<(), String> {
+        match error {
             // It closes, or its schema was changed that moment: the next turn reads.
-            Err(error) if matches!(error, EngineError::Closed) || error.is_schema_change() => {
-                Ok(())
-            }
-            Err(EngineError::SnapshotRequired(why)) => {
+            _ if matches!(error, EngineError::Closed) || error.is_schema_change() => Ok(()),
+            EngineError::SnapshotRequired(why) => {
                 self.course = self.begin_anew(&why);
                 Ok(())
             }
-            Err(error) => {
+            error => {
                 // This node may have given up what it had: the archive says what is on its history.
                 (self.course, self.looked) = (Course::Look, None);
                 Err(error.to_string())

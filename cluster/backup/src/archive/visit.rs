@@ -40,7 +40,8 @@ impl Archive {
         if is_urgent || self.is_due(now) {
             let (own, floor) =
                 reading::standing(open()?.store()).map_err(|error| error.to_string())?;
-            self.look(&own, floor, now)?;
+            let looked = self.look(&own, floor, now);
+            self.foresee_after(looked, slot, writes)?;
             self.review(slot, writes, true)?;
             // This may be the only log segment for days, so a base backup cannot wait for a second one.
             (self.looked, self.is_well) = (None, true);
@@ -49,7 +50,8 @@ impl Archive {
             self.rest(now);
             return Ok(());
         }
-        self.prepare()?;
+        let prepared = self.prepare();
+        self.foresee_after(prepared, slot, writes)?;
         let engine = open()?;
         let head = engine.head().borrow().seq;
         self.read(engine.store(), head, now, &|| slot.get().is_none())?;
@@ -63,10 +65,24 @@ impl Archive {
             gaps::note(&self.folder, position, since_ms)?;
         }
         self.write(now)?;
+        self.check_readable()?;
         match &self.copy_damage {
             Some(why) if std::mem::take(&mut self.is_renewing) => Err(why.clone()),
             _ => Ok(()),
         }
+    }
+
+    /// Passes on the outcome of a step, whose failure ends the turn before anything is read.
+    fn foresee_after(
+        &mut self,
+        outcome: Result<(), String>,
+        slot: &EngineSlot,
+        writes: bool,
+    ) -> Result<(), String> {
+        if let Some(engine) = slot.get().filter(|_| writes && outcome.is_err()) {
+            self.foresee(engine.store());
+        }
+        outcome
     }
 
     /// Has the next visit begin anew, with a base backup.

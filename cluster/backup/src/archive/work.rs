@@ -114,6 +114,11 @@ impl Work {
         self.ready.states.is_empty() && self.gathered().read.states.is_empty()
     }
 
+    /// Returns the position up to which states were read.
+    pub(super) fn read_up_to(&self) -> Seq {
+        self.gathered().reader.at()
+    }
+
     /// The archive ends at the newest state, and nothing waits to be written.
     pub(super) fn is_level(&self, head: Seq) -> bool {
         self.is_empty() && self.tip.mark.at == head

@@ -61,6 +61,7 @@ impl Archives {
         if is_damaged {
             archive.restart();
         }
+        archive.recall_end(progress.reach(id).map_or(0, |(_, position)| position));
         let (mut end, mut requests) = (ArchiveEnd::default(), Requests::default());
         while self.host.has_archive(id) && self.host.archivable_mark(id).is_some() {
             requests.begin(progress, id, &mut archive);

@@ -47,7 +47,7 @@ pub fn advice(damage: &Damage, status: &NodeStatus) -> String {
     format!("{first}. If no copy is sound, {alone}")
 }
 
-/// Says what a restore would lose. Damage to a row that is not yet archived stalls the archive, but not the writes.
+/// Says what a restore would lose. Damage to a row that is not yet archived stalls the archive, and ends the writes.
 fn unarchived(status: &NodeStatus) -> Option<String> {
     let (archived, head) = (status.backup.as_ref()?.position, status.head.seq);
     (status.role == Role::Primary && (1..head).contains(&archived)).then(|| {

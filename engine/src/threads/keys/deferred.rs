@@ -34,6 +34,7 @@ pub(crate) fn commit(
     time_max: Duration,
 ) -> Result<Seq, CommitFailure> {
     crate::search::queue::index_all(connection, facts).map_err(CommitFailure::NotTried)?;
+    (shared.check_archivable(connection, &ledger)).map_err(CommitFailure::NotTried)?;
     if !connection.has_foreign_keys() {
         return commit::commit(connection, ledger, shared);
     }
