@@ -15,8 +15,10 @@
 mod databases;
 mod empty;
 mod feed;
+mod founding;
 mod mysql;
 mod placing;
+mod predecessors;
 mod protocols;
 mod recovery;
 mod stopping;
@@ -140,7 +142,8 @@ async fn serve(config: Config, sizes: Sizes, signals: &mut Signals) -> Result<En
         .join(tidegate_engine::disk::DATABASE_FILE)
         .exists();
     let prepared = async {
-        node.consult_archive(node.config.restore_if_empty).await?;
+        node.restore_if_empty().await?;
+        node.check_lone_start().await?;
         node.prepare_recovery().await
     };
     let outset = tokio::select! {
@@ -156,9 +159,7 @@ async fn serve(config: Config, sizes: Sizes, signals: &mut Signals) -> Result<En
         keeper.record_rollbacks(control.rollback());
         node.watch_recoveries(control);
     }
-    if node.config.cluster.is_ordinal {
-        keeper.await_peers();
-    }
+    node.guard_founding(&mut keeper);
     let service = Service {
         control: control.clone(),
         orders: role.orders.clone(),

@@ -129,6 +129,17 @@ class Chart(unittest.TestCase):
         for section, keys in config.items():
             self.assertEqual(repr({key: settings[section][key] for key in keys}), repr(keys))
 
+    def test_only_its_value_lets_each_shard_begin_a_new_cluster(self) -> None:
+        for values, expected in ("", None), (",newCluster=true", True):
+            found = meaning(render(f"shards=2,{OPEN}{values}"))
+            clusters = [found["StatefulSet", it]["settings"]["cluster"] for it in ("tidegate", "tidegate-s2")]
+            self.assertEqual([it.get("new_cluster") for it in clusters], [expected, expected])
+            # Shards that start together tell their backups apart by the ids of their nodes.
+            first, second = ({peer.split("=")[0] for peer in it["peers"]} for it in clusters)
+            self.assertFalse(first & second)
+        with self.assertRaisesRegex(ValueError, "config.cluster.new_cluster follows from the other values"):
+            render("config.cluster.new_cluster=true")
+
     def test_the_schema_has_the_current_keys(self) -> None:
         generator = runpy.run_path(str(DEPLOY / "helm/config_schema.py"))
         is_current = generator["generated"]() == (CHART / "values.schema.json").read_text()

@@ -109,7 +109,7 @@ pub async fn refused(node: &Node, words: &[&str]) -> Result<()> {
 pub async fn started(dir: &Path, ids: &[&str]) -> Result<Vec<Node>> {
     let mut nodes = Vec::new();
     for options in listed(dir, ids)? {
-        nodes.push(Node::start(options)?);
+        nodes.push(Node::found(options)?);
         let node = nodes.last_mut().context("just started")?;
         node.wait_ready(READY_LIMIT).await?;
     }

@@ -131,6 +131,25 @@ impl Node {
         Ok(node)
     }
 
+    /// Does the same for a node that founds its cluster before its peers run. Its later starts have no such permission.
+    pub fn found(mut options: NodeOptions) -> Result<Self> {
+        // A released daemon would refuse the flag, but only warns about the variable.
+        let permission = ("TIDEGATE_NEW_CLUSTER".to_owned(), "true".to_owned());
+        options.env.push(permission);
+        let mut node = Self::start(options)?;
+        node.options.env.pop();
+        Ok(node)
+    }
+
+    /// Waits until the process ends by itself, and returns its exit code.
+    pub async fn wait_exit(&mut self) -> Result<Option<i32>> {
+        let wait = Wait::new(format!("{} to exit", self.options.id));
+        while self.is_running() {
+            wait.pause().await.with_context(|| self.log_tail())?;
+        }
+        Ok(self.child.take().context("it ran")?.wait()?.code())
+    }
+
     /// Starts the process again after [`Self::stop`] or [`Self::kill`].
     pub fn spawn(&mut self) -> Result<()> {
         let options = &self.options;

@@ -17,6 +17,7 @@
 
 mod copies;
 pub(crate) mod damage;
+pub mod first_start;
 pub(crate) mod managed;
 pub mod orders;
 pub(crate) mod peer_conflicts;
@@ -144,8 +145,8 @@ pub struct RoleKeeper {
     loss_accepted: watch::Receiver<u64>,
     /// The latest epoch that it was to begin after a rollback, and what that has lost.
     rollback: watch::Receiver<(u64, String)>,
-    /// Without data it founds no cluster before every peer has answered.
-    awaits_peers: bool,
+    /// Whom it asks before it founds a cluster. Without this, it founds one whatever was there before.
+    inquiries: Option<mpsc::Sender<first_start::Inquiry>>,
     named: Option<Arc<dyn NamedDatabases>>,
 }
 
@@ -199,7 +200,7 @@ impl RoleKeeper {
             going_on: None,
             loss_accepted: watch::channel(0).1,
             rollback: watch::channel(Default::default()).1,
-            awaits_peers: false,
+            inquiries: None,
             named: None,
         };
         (keeper, handle)
@@ -223,11 +224,6 @@ impl RoleKeeper {
     /// Once they are enabled.
     fn named(&self) -> Option<&dyn NamedDatabases> {
         self.named.as_deref().filter(|it| it.is_enabled())
-    }
-
-    /// Lets an empty node wait for all its peers, where nobody has said that it is the first of a new cluster.
-    pub fn await_peers(&mut self) {
-        self.awaits_peers = true;
     }
 
     /// Opens the database and enters the role that its history, its peers, or else the

@@ -15,6 +15,9 @@ image:
 # 2 is a pair with manual failover and asynchronous replication, and stays one.
 replicas: 3
 
+# Lets empty pods begin a new cluster beside the backups of an earlier one. Set it back to false once they are ready.
+newCluster: false
+
 pair:
   # The pod that the Service NAME-primary selects. Change it after a promotion.
   primary: 0

@@ -5,11 +5,13 @@ mod compaction;
 mod contents;
 mod exact;
 mod faults;
+mod founding;
 mod losses;
 mod repairs;
 mod rivals;
 mod rollbacks;
 mod sources;
+mod stalls;
 mod starts;
 mod stores;
 mod tables;
@@ -169,7 +171,10 @@ async fn archiving(dir: &Path, ids: &[&str], more: &[&str]) -> Result<(Vec<Node>
         let flags = ["--backup-to", text(&folder)?, "--backup-every", "1s"];
         let flags = flags.iter().chain(more).map(|flag| (*flag).to_owned());
         options.extra.extend(flags);
-        nodes.push(Node::start(options)?);
+        nodes.push(match ids.len() {
+            1 => Node::start(options)?,
+            _ => Node::found(options)?,
+        });
         let node = nodes.last_mut().context("just started")?;
         node.wait_ready(READY_LIMIT).await?;
     }

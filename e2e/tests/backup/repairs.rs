@@ -276,7 +276,7 @@ async fn a_folder_that_the_nodes_do_not_share_raises_the_alarm() -> Result<()> {
         let folder = options.data_dir.with_extension("archive");
         let flags = ["--backup-to", text(&folder)?, "--backup-every", "1s"];
         options.extra.extend(flags.map(str::to_owned));
-        let mut node = Node::start(options)?;
+        let mut node = Node::found(options)?;
         node.wait_ready(READY_LIMIT).await?;
         wait_archived(&mut node).await?;
         nodes.push(node);
@@ -297,7 +297,7 @@ async fn a_replica_that_does_not_archive_in_its_turn_raises_the_alarm() -> Resul
             let flags = ["--backup-to", text(&folder)?, "--backup-every", "1s"];
             options.extra.extend(flags.map(str::to_owned));
         }
-        let mut node = Node::start(options)?;
+        let mut node = Node::found(options)?;
         node.wait_ready(READY_LIMIT).await?;
         nodes.push(node);
         wait_archived(&mut nodes[0]).await?;

@@ -19,9 +19,9 @@ use super::{DATABASE, answer, archiving, files, text, wait_archived, wait_writes
 const PAGE_BYTES: usize = 4096;
 /// The first bytes of the leaf pages of indexes and of tables.
 const INDEX: u8 = 0x0a;
-const TABLE: u8 = 0x0d;
-const SHOP: [&str; 2] = ["--database", "shop"];
-const ACCOUNTS: [&str; 2] = [
+pub const TABLE: u8 = 0x0d;
+pub const SHOP: [&str; 2] = ["--database", "shop"];
+pub const ACCOUNTS: [&str; 2] = [
     "CREATE TABLE account (id INTEGER PRIMARY KEY, login UNIQUE, iban)",
     "INSERT INTO account SELECT value, 'user' || value || 'a', 'DE' || value || 'a' FROM generate_series(1, 999)",
 ];
@@ -41,7 +41,7 @@ pub async fn with_accounts(
 }
 
 /// Adds a named database with the rows of `default`.
-async fn add_shop(node: &mut Node, folder: &Path) -> Result<()> {
+pub async fn add_shop(node: &mut Node, folder: &Path) -> Result<()> {
     let url = node.client().url();
     answer(&["db", "enable", "--url", &url]).await?;
     answer(&["db", "fork", "default", "shop", "--url", &url]).await?;
@@ -49,7 +49,7 @@ async fn add_shop(node: &mut Node, folder: &Path) -> Result<()> {
 }
 
 /// Finds the folders of `default` and `shop` in a data directory.
-fn both_copies(dir: &Path) -> Result<Vec<PathBuf>> {
+pub fn both_copies(dir: &Path) -> Result<Vec<PathBuf>> {
     let mut found = Vec::new();
     for file in files(dir)?.iter().filter(|it| it.ends_with(DATABASE)) {
         if std::fs::read(file)?.windows(6).any(|it| it == b"DE700a") {
@@ -96,7 +96,7 @@ fn flip(page: &mut [u8], at: usize) {
     page[at] ^= 2;
 }
 
-fn flip_in(dir: &Path, kind: u8, word: &str) -> Result<()> {
+pub fn flip_in(dir: &Path, kind: u8, word: &str) -> Result<()> {
     let mut bytes = std::fs::read(dir.join(DATABASE))?;
     change_pages(&mut bytes, kind, word, flip);
     let file = std::fs::File::options()

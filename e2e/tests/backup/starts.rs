@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use tidegate_e2e::Node;
-use tidegate_e2e::listed::{LIMIT, count, order, run, status};
+use tidegate_e2e::listed::{count, order, run, status};
 use tidegate_e2e::node::tidegate;
 use tidegate_e2e::pair::READY_LIMIT;
 use tidegate_e2e::waiting::{DEADLINE, Wait};
@@ -15,16 +15,15 @@ use tidegate_e2e::waiting::{DEADLINE, Wait};
 use super::{archiving, text, wait_archived};
 
 const OPTION: &str = "--backup-restore-if-empty";
-const WARNING: &str = "started a new, empty database";
 
-async fn lose_data(node: &mut Node) -> Result<()> {
+pub async fn lose_data(node: &mut Node) -> Result<()> {
     wait_archived(node).await?;
     node.stop()?;
     Ok(std::fs::remove_dir_all(&node.options().data_dir)?)
 }
 
 #[tokio::test]
-async fn a_node_that_lost_its_data_restores_it_or_warns() -> Result<()> {
+async fn a_node_that_lost_its_data_restores_it_unless_the_archive_is_ambiguous() -> Result<()> {
     let dir = tidegate_e2e::scratch()?;
     let (mut nodes, folder) = archiving(dir.path(), &["n1"], &[OPTION]).await?;
     let node = &mut nodes[0];
@@ -34,16 +33,15 @@ async fn a_node_that_lost_its_data_restores_it_or_warns() -> Result<()> {
         lose_data(node).await?;
         node.spawn()?;
         node.wait_ready(READY_LIMIT).await?;
-        ensure!(count(node).await? == rows && !node.log().contains(WARNING));
+        ensure!(count(node).await? == rows);
     }
 
     lose_data(node).await?;
     node.options_mut().extra.retain(|flag| flag != OPTION);
     node.spawn()?;
+    ensure!(node.wait_exit().await? == Some(3), "{}", node.log_tail());
+    *node = Node::found(node.options().clone())?;
     node.wait_ready(READY_LIMIT).await?;
-    let log = dir.path().join("n1.log");
-    let warns = async || std::fs::read_to_string(&log).is_ok_and(|log| log.contains(WARNING));
-    node.wait_for("to warn", LIMIT, warns).await?;
 
     // Neither the empty database nor the old one is obviously the right one now.
     // Commits within one second may have the same time.

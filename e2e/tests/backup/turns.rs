@@ -27,7 +27,7 @@ async fn states_before_a_switchover_and_before_a_stop_come_back_one_by_one() -> 
         // No link is due while this test runs.
         let flags = ["--backup-to", text(&folder)?, "--backup-every", "10m"];
         options.extra.extend(flags.map(str::to_owned));
-        let mut node = Node::start(options)?;
+        let mut node = Node::found(options)?;
         node.wait_ready(READY_LIMIT).await?;
         wait_archived(&mut node).await?;
         nodes.push(node);

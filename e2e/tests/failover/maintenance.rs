@@ -485,7 +485,7 @@ async fn the_nodes_of_a_pair_compact_one_at_a_time() -> Result<()> {
     let (dir, mut nodes) = (tidegate_e2e::scratch()?, Vec::new());
     for mut options in listed(dir.path(), &NAMES[..2])? {
         options.extra.extend(COMPACTS.map(str::to_owned));
-        let mut node = Node::start(options)?;
+        let mut node = Node::found(options)?;
         node.wait_ready(LIMIT).await?;
         nodes.push(node);
     }

@@ -46,7 +46,7 @@ async fn an_empty_node_told_to_lead_follows_where_the_data_is() -> Result<()> {
     let dir = tidegate_e2e::scratch()?;
     let mut options = listed(dir.path(), &["n1", "n2"])?;
     options[1].role = "primary".to_owned();
-    let mut first = Node::start(options[0].clone())?;
+    let mut first = Node::found(options[0].clone())?;
     first.wait_ready(READY_LIMIT).await?;
     run(&first, "CREATE TABLE t (a)").await?;
     let mut second = Node::start(options[1].clone())?;
@@ -82,7 +82,7 @@ async fn two_primaries_that_meet_both_refuse_writes_and_go_on_reading() -> Resul
     let options = listed(dir.path(), &["n1", "n2", "n3"])?;
     let mut nodes = Vec::new();
     for options in &options {
-        nodes.push(Node::start(options.clone())?);
+        nodes.push(Node::found(options.clone())?);
         let node = nodes.last_mut().context("just started")?;
         node.wait_ready(READY_LIMIT).await?;
     }
@@ -143,7 +143,7 @@ async fn two_nodes_that_each_began_a_cluster_stop_when_they_meet() -> Result<()>
     let dir = tidegate_e2e::scratch()?;
     let mut options = listed(dir.path(), &["n1", "n2"])?;
     options[1].role = "primary".to_owned();
-    let mut first = Node::start(options[0].clone())?;
+    let mut first = Node::found(options[0].clone())?;
     first.wait_ready(READY_LIMIT).await?;
     run(&first, "CREATE TABLE t (a)").await?;
     let with_peers = options[1].extra.clone();
@@ -184,7 +184,7 @@ async fn a_primary_that_was_replaced_refuses_writes_and_follows_when_it_starts_a
     let options = listed(dir.path(), &["n1", "n2", "n3"])?;
     let mut nodes = Vec::new();
     for options in &options {
-        nodes.push(Node::start(options.clone())?);
+        nodes.push(Node::found(options.clone())?);
         let node = nodes.last_mut().context("just started")?;
         node.wait_ready(READY_LIMIT).await?;
     }
@@ -222,7 +222,7 @@ async fn a_primary_that_was_replaced_refuses_writes_and_follows_when_it_starts_a
 async fn a_restored_backup_is_not_written_over_what_others_hold() -> Result<()> {
     let dir = tidegate_e2e::scratch()?;
     let options = listed(dir.path(), &["n1", "n2"])?;
-    let mut first = Node::start(options[0].clone())?;
+    let mut first = Node::found(options[0].clone())?;
     first.wait_ready(READY_LIMIT).await?;
     let mut second = Node::start(options[1].clone())?;
     run(&first, "CREATE TABLE t (a)").await?;
@@ -253,7 +253,7 @@ async fn a_list_of_peers_that_is_wrong_is_told() -> Result<()> {
     alone.extra = ["--peer", &itself, "--peer", &nowhere]
         .map(str::to_owned)
         .to_vec();
-    let mut first = Node::start(alone.clone())?;
+    let mut first = Node::found(alone.clone())?;
     first.wait_ready(READY_LIMIT).await?;
     let client = first.client();
     first

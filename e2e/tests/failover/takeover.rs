@@ -158,7 +158,7 @@ async fn writes_in_doubt_are_sent_again_to_the_new_primary_and_happen_once() -> 
     for mut options in listed(dir.path(), &["n1", "n2"])? {
         let ack = ["--ack", "1", "--ack-timeout", "5s"];
         options.extra.extend(ack.map(str::to_owned));
-        nodes.push(Node::start(options)?);
+        nodes.push(Node::found(options)?);
         nodes
             .last_mut()
             .context("started")?

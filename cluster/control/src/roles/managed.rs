@@ -83,6 +83,9 @@ impl RoleKeeper {
         reach: (u64, u64),
         ack: u64,
     ) -> Result<Result<(), String>, Error> {
+        if reach == (0, 0) {
+            self.check_elected_founder().await?;
+        }
         self.charged = epoch;
         let is_proven = self.is_proven();
         self.leave().await?;

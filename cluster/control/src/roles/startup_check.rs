@@ -5,7 +5,7 @@ use std::time::Duration;
 use tidegate_engine::NextEpoch;
 use tidegate_node::error::Error;
 
-use super::RoleKeeper;
+use super::{RoleKeeper, first_start};
 use crate::roles::peer_conflicts::{self, Findings, Own};
 use crate::roles::peers::Sightings;
 use crate::roles::role::{self, Beginning};
@@ -18,12 +18,19 @@ impl RoleKeeper {
     pub(super) async fn lead_unless_told(&mut self, is_empty: bool) -> Result<(), Error> {
         let engine = self.open().await?;
         let own = self.own(&engine).await?;
-        let findings = self.ask_peers(&own, is_empty && self.awaits_peers).await;
+        let is_blank = is_empty && first_start::is_blank(engine.clone()).await?;
+        // Nobody has chosen the first pod as the primary, so it waits even with a restored database.
+        let may_found_twice = is_blank || (is_empty && self.parts.cluster.is_ordinal);
+        let must_hear_all = may_found_twice && self.inquiries.is_some();
+        let findings = self.ask_peers(&own, must_hear_all).await;
         if is_empty {
             self.check_name(&own)?;
         }
         match role::settle(is_empty, &findings) {
             Beginning::Lead => {
+                if is_blank {
+                    self.check_founding().await?;
+                }
                 self.judge_edit(&engine).await?;
                 let is_proven = role::is_reference(&own.standing.history);
                 self.lead(engine, "start", NextEpoch::Same, is_proven).await
@@ -58,7 +65,7 @@ impl RoleKeeper {
             .is_err();
         if is_late && must {
             let why = "this node is empty, and a peer that has not answered may hold the cluster's data: waiting for \
-                       every node of cluster.peers. To found a new cluster without them, start it with --role primary";
+                       every node of cluster.peers. To found a new cluster without them, start it once with --new-cluster";
             tracing::warn!("{why}");
             tell(why);
             let has_found =

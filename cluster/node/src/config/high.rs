@@ -55,6 +55,8 @@ pub struct Config {
     pub backup: Option<BackupConfig>,
     /// An empty data directory is restored from the archive at startup.
     pub restore_if_empty: bool,
+    /// An empty node founds a cluster whatever shows an earlier one.
+    pub new_cluster: bool,
     /// `[databases]`
     pub databases: DatabasesConfig,
     /// `[changes]`
@@ -317,6 +319,7 @@ impl Config {
             auth: auth(&mut read),
             backup: backup(&mut read),
             restore_if_empty: read.flag("backup.restore_if_empty"),
+            new_cluster: read.flag("cluster.new_cluster"),
             databases: databases::databases(&mut read),
             changes: databases::changes(&mut read),
             sync: databases::sync(&mut read),

@@ -10,6 +10,9 @@
 {{- if eq (int $values.replicas) 2 }}
   {{- $cluster = dict "role" "ordinal" "peers" $peers }}
 {{- end }}
+{{- if $values.newCluster }}
+  {{- $_ := set $cluster "new_cluster" true }}
+{{- end }}
 {{- $listen := dict "client" "[::]:8080" "peer" "[::]:9070" "health" "[::]:7071" "insecure" (not $values.security.enabled) }}
 {{- $config := dict "cluster" $cluster "listen" $listen }}
 {{- if $values.security.enabled }}

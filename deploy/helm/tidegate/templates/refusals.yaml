@@ -39,7 +39,7 @@
 {{- if and (lt $ack 1) (gt (int .Values.shards) 1) }}
   {{- fail "shards need config.cluster.ack of 1 or more" }}
 {{- end }}
-{{- range list "node.id" "node.data_dir" "cluster.mode" "cluster.role" "cluster.peers" "backup.to" "backup.endpoint" }}
+{{- range list "node.id" "node.data_dir" "cluster.mode" "cluster.role" "cluster.peers" "cluster.new_cluster" "backup.to" "backup.endpoint" }}
   {{- $key := splitList "." . }}
   {{- if hasKey (get $.Values.config (first $key) | default dict) (last $key) }}
     {{- fail (printf "config.%s follows from the other values, and cannot be set" .) }}
@@ -68,6 +68,10 @@
       {{- fail (printf "the Job %s is still adding members: wait for it, or delete it" .metadata.name) }}
     {{- end }}
   {{- end }}
+{{- end }}
+{{- /* With --reuse-values it would stay for good, and let the next loss of the volumes pass. */}}
+{{- if and .Values.newCluster (contains "new_cluster = true" (include "tidegate.configOf" $running)) (dig "status" "readyReplicas" 0 $running) }}
+  {{- fail "the new cluster has started: set newCluster=false" }}
 {{- end }}
 {{- $former := lookup "v1" "ConfigMap" .Release.Namespace $name | dig "data" "tidegate.toml" "" }}
 {{- with include "tidegate.configOf" $running | default $former }}

@@ -153,16 +153,28 @@ async fn backup_commands_tell_the_shards_apart() -> Result<()> {
         command(&format!("backup {}", first.url())).await,
         "incomplete",
     )?;
-    let third = shards.cluster("s3".to_owned(), &flags).await?;
-    eventually(async || {
-        third
-            .nodes
-            .iter()
-            .any(|it| it.log().contains("makes it a shard"))
-            .then_some(())
-            .context("no notice")
-    })
-    .await
+    // A further shard starts beside the backups of the others.
+    shards.cluster("s3".to_owned(), &flags).await.map(drop)
+}
+
+#[tokio::test]
+async fn the_nodes_of_a_removed_shard_begin_again_beside_its_backups() -> Result<()> {
+    let place = Place::new()?;
+    let flags = place.flags("--backup-every 1s");
+    let mut shards = Shards::start(&flags).await?;
+    let (url, former) = (shards.primary(0).await?.url(), shards.cluster_id(1).await?);
+    command(&format!("backup base {url} --all")).await?;
+    command(&format!("shard drain s2 --url {url}")).await?;
+    command(&format!("shard remove s2 --url {url}")).await?;
+    command(&format!("backup base {url} --all")).await?;
+    shards.kill_shard(1)?;
+    for node in &mut shards.all[1].nodes {
+        std::fs::remove_dir_all(&node.options().data_dir)?;
+        node.spawn()?;
+    }
+    shards.all[1].wait_ready().await?;
+    ensure!(shards.cluster_id(1).await? != former);
+    Ok(())
 }
 
 #[tokio::test]

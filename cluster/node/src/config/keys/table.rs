@@ -70,6 +70,15 @@ pub const KEYS: &[Key] = &[
          votes and holds no rows.",
     ),
     node(
+        "cluster.new_cluster",
+        "new-cluster",
+        Kind::Flag,
+        "false",
+        "Lets an empty node found a new cluster although its data directory or `backup.to` shows an earlier one, or \
+         a peer or the backup destination does not answer. Set it for that one start only: while it is set, a lost \
+         database is replaced by an empty one.",
+    ),
+    node(
         "cluster.primary",
         "primary",
         Kind::Text,
