@@ -430,6 +430,18 @@ impl Engine {
         Ok(())
     }
 
+    /// Says why this primary refuses the writes of all clients although it is not fenced, if it does.
+    pub fn write_obstacle(&self) -> Option<&'static str> {
+        if self.role() != Role::Primary {
+            None
+        } else if self.shared.has_no_second_copy() {
+            Some("damage has stalled its archive")
+        } else {
+            let few = "fewer replicas are attached than cluster.ack requires";
+            self.shared.acks.check().is_err().then_some(few)
+        }
+    }
+
     /// Becomes `Some` when durability can no longer be promised: the process must exit.
     pub fn fatal(&self) -> watch::Receiver<Option<String>> {
         self.shared.fatal.subscribe()

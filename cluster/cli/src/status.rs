@@ -9,6 +9,7 @@ use comfy_table::presets::UTF8_HORIZONTAL_ONLY;
 use comfy_table::{Attribute, Cell, Color, ContentArrangement, Table};
 use serde_json::Value;
 use tidegate_node::bodies::status::{Mirrors, OldestRelease, Peer, Proof, Replica, Status};
+use tidegate_node::status::readiness::UNAVAILABLE_ALARM;
 use tidegate_node::status::{Role, Verdict};
 
 use super::address::{HEALTH_DEFAULT, Node};
@@ -29,7 +30,8 @@ pub struct StatusArgs {
     watch: bool,
 }
 
-/// Shows the status; exit code 1 when the node is not ready or is damaged, or another one takes writes beside it.
+/// Shows the status. The exit code is 1 when the node is not ready or is damaged, when another one takes writes beside
+/// it, or when a database or a shard refuses its clients.
 pub async fn run(args: StatusArgs, output: Output) -> Result<Exit, Failure> {
     let node = args.address.node(HEALTH_DEFAULT)?;
     let say = |text: String| {
@@ -48,11 +50,11 @@ pub async fn run(args: StatusArgs, output: Output) -> Result<Exit, Failure> {
         let well = match (answer, output) {
             (Ok((answer, status)), Output::Json) => {
                 say(answer.to_string())?;
-                is_well(&status)
+                is_well(&status) && all_shards_serve(&answer)
             }
             (Ok((answer, status)), Output::Text) => {
                 say(show(&status) + &shards(&answer, &status))?;
-                is_well(&status)
+                is_well(&status) && all_shards_serve(&answer)
             }
             (Err(failure), _) if args.watch => {
                 eprintln!("{}", failure.message);
@@ -91,7 +93,16 @@ async fn fetch(node: &Node, lists_databases: bool) -> Result<(Value, Status), Fa
 }
 
 fn is_well(status: &Status) -> bool {
-    status.ready && status.damage.is_none() && !status.peers.iter().any(|it| it.also_leads)
+    status.ready
+        && status.damage.is_none()
+        && !status.alarms.contains_key(UNAVAILABLE_ALARM)
+        && !status.peers.iter().any(|it| it.also_leads)
+}
+
+/// A shard has a problem if it does not answer, or serves no named database.
+fn all_shards_serve(answer: &Value) -> bool {
+    let mut shards = items(&answer["shards"]).iter();
+    shards.all(|it| it["problem"].is_null())
 }
 
 /// Returns the characters of a cluster's id that commands print, and that suffice to name it.

@@ -107,6 +107,8 @@ pub(super) fn status_body(databases: &Databases, database: &Database, of_node: &
     let dir = Files::of(&databases.parts().config.node.data_dir).dir(database.id);
     body.damage = tidegate_engine::damage::recorded(&dir)
         .map(|found| damage::body(&found, databases.advice(database.id)));
+    super::outages::of_database(databases, database.id, &mut body.alarms);
+    super::quarantine::raise(&mut body);
     // Their positions are those of `default`.
     for peer in &mut body.peers {
         peer.head_seq = None;

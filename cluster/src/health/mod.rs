@@ -8,7 +8,9 @@ mod databases;
 mod early_tables;
 mod members;
 pub(crate) mod oldest_release;
+mod outages;
 pub(crate) mod past;
+mod quarantine;
 mod query;
 mod reading;
 mod setup;
@@ -218,6 +220,10 @@ impl Health {
             databases::name_worst(all, status, scope, &mut body.replicas);
             databases::name_faulty(all, scope, &mut body.alarms);
         }
+        let (engine, named) = (self.engine.get(), self.metrics.databases());
+        let named = named.map(|it| &**it);
+        outages::of_node((status, engine.as_deref()), named, scope, &mut body.alarms);
+        quarantine::raise(&mut body);
         if let Some(node) = self.metrics.all_databases() {
             body.oldest_release = oldest_release::body(node, scope);
             body.protocol = Some(Protocols {

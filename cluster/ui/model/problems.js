@@ -61,6 +61,7 @@ const ALARMS = {
   ],
   database_copies: ["has databases that need attention", "Run `tidegate db list --local` and `tidegate converge`."],
   damage: ["has a copy that was changed or rolled back", "The page Damage of the manual has the steps."],
+  unavailable: ["reports that clients are refused", "Run `tidegate status` on the primary for the way out."],
   shard: ["reports a problem of its shard", "The view Databases shows the cause."],
   copies: ["accepts writes with too few copies", "Do not restart the primary until a replica is back."],
   failover: ["reports that a failover might not finish", "Do not stop the primary until the cause is removed."],
@@ -168,7 +169,7 @@ function* ofReport({ name, report }) {
     };
   }
   for (const [alarm, detail] of Object.entries(alarms)) {
-    if (alarm === "damage" && report.status.damage) continue;
+    if (alarm === "quarantine" || (alarm === "damage" && report.status.damage)) continue;
     const [what, advice] = ALARMS[alarm] ?? [`raises the alarm ${alarm}`, "See its log."];
     yield { tone: "warn", title: `${name} ${what}`, detail, advice };
   }

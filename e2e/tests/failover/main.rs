@@ -7,6 +7,7 @@ mod forks;
 mod forward;
 mod maintenance;
 mod managed;
+mod outages;
 mod overlap;
 mod overload;
 mod reach;

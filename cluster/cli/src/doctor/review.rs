@@ -123,6 +123,8 @@ fn add_alarms(cluster: &Cluster, found: &mut Findings) {
                 "failover" => (Check::Failover, Level::Critical, "TidegateNoFailover"),
                 "damage" => (Check::Nodes, Level::Critical, "TidegateDamaged"),
                 "early_tables" => (Check::Nodes, Level::Warning, "Early MySQL tables"),
+                // The rules and the other alarms name their causes.
+                "quarantine" | "unavailable" => continue,
                 _ => (Check::Nodes, Level::Critical, "Alerts"),
             };
             if check == found.check {

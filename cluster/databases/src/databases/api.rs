@@ -290,6 +290,11 @@ impl Databases {
         self.reports.faulty()
     }
 
+    /// Lists the databases whose clients cannot read or cannot write on any node, each with words that say which.
+    pub fn unavailable(&self) -> Vec<(Id, &'static str)> {
+        self.reports.unavailable()
+    }
+
     /// Says what ends the fault of a copy.
     pub fn advice(&self, id: Id) -> String {
         self.reports.advice(id)

@@ -3,6 +3,7 @@
 //! one which needs no token names none.
 
 pub mod bodies;
+mod outages;
 pub(crate) mod progress;
 pub mod replica_status;
 pub mod report;

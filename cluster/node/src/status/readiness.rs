@@ -110,6 +110,10 @@ pub const DATABASES_CHECK: &str = "databases";
 pub const DATABASES_ALARM: &str = "database_copies";
 /// The alarm of a node whose `default` has MySQL tables of an early release.
 pub const EARLY_TABLES_ALARM: &str = "early_tables";
+/// The alarm of a status that names databases whose clients cannot read or cannot write. It is no check of a probe.
+pub const UNAVAILABLE_ALARM: &str = "unavailable";
+/// The alarm of a status that counts quarantine files. It is no check of a probe.
+pub const QUARANTINE_ALARM: &str = "quarantine";
 /// The alarm of a node of a shard.
 pub const SHARD_ALARM: &str = "shard";
 /// The alarm of a managed cluster that could not replace its primary.
