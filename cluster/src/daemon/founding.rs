@@ -1,5 +1,5 @@
 //! A start without data may be the first one, or follow the loss of a volume. The node founds a cluster only if it finds
-//! no [predecessor](super::predecessors), or if `cluster.new_cluster` says so (ADR 470).
+//! no [predecessor](super::predecessors), or if `cluster.new_cluster` says so (ADR 474).
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Damage that keeps the archive from going on also ends the writes of a primary without replicas (ADR 471).
+//! Damage that keeps the archive from going on also ends the writes of a primary without replicas (ADR 475).
 //!
 //! The way out of such damage is a restore, which would lack every further write. The archiver reports the stall, and a
 //! record keeps it across a closing. The refusal ends with the damage, or when the archiver can read again.
