@@ -284,6 +284,7 @@ impl Session {
             fresh::confirm_leadership(self.shared(), self.freshness).await?;
         }
         let described = self.describe_now(sql).await;
+        self.shared().check_current()?;
         if self.freshness == Freshness::Linearizable {
             fresh::await_acknowledged(self.shared(), None).await?;
         }
@@ -664,9 +665,9 @@ impl Session {
         self.push_read(ReadJob::Query { statement, respond }, bytes);
         let outcome = guard.answer(answer).await?.ok_or(Error::Closed)?;
         self.result_memory = guard.disarm();
-        let outcome = outcome?;
+        // An error, such as that of an unknown table, may be as outdated as rows.
         self.shared().check_current()?;
-        Ok(outcome)
+        outcome
     }
 
     /// A node replaces the index of a FULLTEXT key by itself, so a query that has lost it is planned again.

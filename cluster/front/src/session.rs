@@ -36,7 +36,7 @@ mod tracking;
 mod transactions;
 mod whole;
 
-pub use currency::{Currency, Doubt};
+pub use currency::Currency;
 pub(crate) use early_close::Discards;
 pub use forwarder::{ForwardLimits, Forwarder};
 pub use locks::Parked;

@@ -224,7 +224,7 @@ async fn a_static_primary_that_starts_damaged_waits_for_a_promotion() -> Result<
         node.spawn()?;
         wait_state(node, "io_error").await?;
         wait_told(node, "damage", "tidegate promote").await?;
-        promote(&nodes[1 - primary], &["--accept-loss", "1"]).await?;
+        promote(&nodes[1 - primary], &["--accept-loss", "any"]).await?;
         wait_rebuilt(&mut nodes[primary]).await?;
     }
     // Nobody can tell whether the file that did not open had commits of its own.

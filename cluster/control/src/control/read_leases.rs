@@ -159,7 +159,8 @@ impl Control {
     /// what it granted before, and assumes that it has granted one to each member of the in-sync set.
     pub(super) fn read_leases_left(&self) -> BTreeMap<MemberId, Duration> {
         let mut left = self.parts.followers.read_leases_left();
-        let unknown = (self.terms.reading() * 5 / 4).checked_sub(self.started.elapsed());
+        let unknown =
+            (self.local_voter.before.reading() * 5 / 4).checked_sub(self.started.elapsed());
         if let Some(unknown) = unknown {
             for member in self.agreed().in_sync {
                 let longest = left.entry(member).or_default();

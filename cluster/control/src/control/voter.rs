@@ -28,6 +28,8 @@ pub struct LocalVoter {
     lease: Lease,
     /// What the stream looks at before it acknowledges.
     promise: Promise,
+    /// The run before this one had these terms.
+    pub before: Terms,
     word: Mutex<Word>,
     /// One promise is stored at a time.
     storing: Mutex<()>,
@@ -75,6 +77,7 @@ impl LocalVoter {
             files,
             lease,
             promise,
+            before,
             word: Mutex::new(Word {
                 voter: Voter::new(promised, None, Instant::now() + longer),
                 holder: None,

@@ -57,6 +57,9 @@ impl JsonSchema for Accept {
 pub struct Loss {
     /// False when the primary may have acknowledged writes of which this node knows nothing.
     pub is_known: bool,
+    /// That is known only from the number of replicas that the primary's writes have waited for.
+    #[serde(skip)]
+    pub rests_on_ack: bool,
     /// Writes from this time on may be missing, in milliseconds since 1970.
     pub missing_since_ms: Option<i64>,
     /// Commits, at least one when there are changes.
@@ -98,7 +101,10 @@ pub fn assess(own: &Own, seen: &Sightings, known: &Known, now: Instant) -> Resul
     }
     objection(own, seen, now)?;
     let mut loss = Loss {
-        is_known: last_opener(own) == Some(own.node.as_str()),
+        // A silent peer may have been promoted since.
+        is_known: last_opener(own) == Some(own.node.as_str())
+            && seen.peers.values().all(|it| it.is_reachable(now)),
+        rests_on_ack: false,
         missing_since_ms: None,
         transactions: 0,
         changes: 0,
@@ -181,7 +187,8 @@ fn of_peers(own: &Own, seen: &Sightings, now: Instant, loss: &mut Loss) {
             has_later_epoch = true;
         } else if last_opener(own) == Some(peer.node.as_str()) {
             let needed_all = peer.ack >= peer.followers.len().max(seen.peers.len()) as u64;
-            loss.is_known |= sighting.is_reachable(now) || has_followed && needed_all;
+            loss.rests_on_ack = !sighting.is_reachable(now) && has_followed && needed_all;
+            loss.is_known |= sighting.is_reachable(now) || loss.rests_on_ack;
         }
         if peer.history.epoch() < own.standing.history.epoch() {
             // What it holds beyond this history was given up by an earlier promotion.
@@ -247,7 +254,14 @@ impl Loss {
             );
         }
         if self.changes == 0 {
-            return format!("no known loss ({holder} was at {}{heard})", self.head);
+            let unless = match self.rests_on_ack {
+                true => ", unless it was restarted with another cluster.ack since",
+                false => "",
+            };
+            return format!(
+                "no known loss ({holder} was at {}{heard}){unless}",
+                self.head
+            );
         }
         format!(
             "would be lost from {holder}: {} or more transactions, {} changes, {:.1} s since {since} ({holder} \

@@ -141,6 +141,12 @@ fn never_having_heard_the_primary_is_not_losing_nothing() {
     // The node that opened the epoch itself needs to have heard nobody.
     let own_epoch = own(&[(1, 1, 1, "n2")], 20);
     assert!(judged(&own_epoch, vec![], &unheard()).unwrap().is_none());
+    // But a peer that is silent may have been promoted since.
+    assert!(
+        !judged(&own_epoch, vec![silent(0)], &unheard())
+            .unwrap()
+            .is_known
+    );
 }
 
 #[test]

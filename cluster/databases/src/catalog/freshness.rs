@@ -2,6 +2,7 @@
 
 use super::Catalog;
 use crate::model::error::{Result, not_ready};
+use crate::model::name::Id;
 use crate::model::term::Term;
 use crate::model::view::View;
 use crate::peers::messages::{ANSWER_MAX, Question};
@@ -29,6 +30,25 @@ impl Catalog {
             Err(_) => {
                 Err(not_ready("this node does not have the current list of databases yet").into())
             }
+        }
+    }
+
+    /// Waits until a replica's view shows all that it has applied of the catalog, because the primary may have
+    /// acknowledged that.
+    pub(super) async fn read_applied(&self) {
+        let term = self.host.term();
+        if term.leading.is_some() {
+            return;
+        }
+        let catalog = self.local.get(Id::CATALOG);
+        let engine = catalog.frontend.engine.get();
+        let Some(applied) = engine.map(|it| it.head().borrow().seq.get()) else {
+            return;
+        };
+        if self.host.view().position < applied && catalog.serves_in(&term) {
+            let mut view = self.host.watch_view();
+            let shown = view.wait_for(|view| view.position >= applied);
+            drop(tokio::time::timeout(WAIT_MAX, shown).await);
         }
     }
 

@@ -28,6 +28,7 @@ impl Catalog {
         if front.status.borrow().cluster_id.is_empty() {
             return Err(not_ready("this node has not joined its cluster yet").into());
         }
+        self.read_applied().await;
         let id = || self.host.view().live.get(name).copied();
         if id().is_none() {
             self.refresh().await?;

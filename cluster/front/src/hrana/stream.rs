@@ -609,7 +609,7 @@ impl Stream {
     /// Describes a statement.
     pub async fn describe(&mut self, sql: &Sql) -> Result<Described, WireError> {
         let sql = self.stored.resolve(sql)?;
-        self.session.describe(sql).await
+        self.session.describe_patiently(sql).await
     }
 
     async fn try_answer(&mut self, request: Request, reply: &mut Reply) -> Result<(), WireError> {

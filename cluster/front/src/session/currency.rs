@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use tidegate_engine::exits::{Condition, Purpose, Ruling};
-use tidegate_engine::{Freshness, Lease};
+use tidegate_engine::{Freshness, Lease, Role};
 use tidegate_node::exits;
 use tidegate_node::status::{NodeStatus, State, StatusReceiver};
 
@@ -25,7 +25,7 @@ pub struct Currency {
 
 /// Why a replica must ask its primary before it answers a read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Doubt {
+pub(super) enum Doubt {
     /// Its copy may lack an acknowledged write.
     Old,
     /// Its rows may be wrong.
@@ -50,7 +50,7 @@ impl Doubt {
 
 impl Forwarder {
     /// Returns why a read that begins now, and asks for this level, cannot rely on this node alone.
-    pub fn doubt(&self, level: Freshness) -> Option<Doubt> {
+    pub(super) fn doubt(&self, level: Freshness) -> Option<Doubt> {
         if !self.is_needed() {
             return None;
         }
@@ -58,6 +58,14 @@ impl Forwarder {
             return Some(Doubt::Unfit(condition));
         }
         (level.is_auto() && !self.is_current()).then_some(Doubt::Old)
+    }
+
+    /// Returns whether this node's schema may be too old for such a read, also on a primary that has lost its lease.
+    pub fn doubts_schema(&self, level: Freshness) -> bool {
+        match self.engine.get().filter(|it| it.role() != Role::Replica) {
+            Some(engine) => !engine.options().lease.is_valid(),
+            None => self.doubt(level).is_some() || self.engine.is_behind(),
+        }
     }
 
     /// Returns what is wrong with the rows of a replica's `default`. A named database has checks of its own.

@@ -11,8 +11,9 @@ use tidegate_engine::ErrorCode;
 use tidegate_engine::Freshness;
 use tidegate_engine::statement_gate::{BeginKind, Kind};
 
+use super::Session;
+use super::currency::Doubt;
 use super::samples::Sample;
-use super::{Doubt, Session};
 use crate::error::WireError;
 
 /// A read waits this long for its node to catch up, and then goes to the primary.

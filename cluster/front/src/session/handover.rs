@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use tidegate_engine::ErrorCode;
 use tidegate_engine::activity::Outcome;
-use tidegate_engine::result::{Params, ResultSet};
+use tidegate_engine::result::{Described, Params, ResultSet};
 use tidegate_engine::{Engine, StatementOptions};
 use tidegate_node::status::Role;
 
@@ -171,6 +171,21 @@ impl Session {
             None => self.end(running, outcome.as_ref().map(Outcome::of_result)),
         }
         outcome
+    }
+
+    /// Calls [`Self::describe`], and waits as a statement does.
+    pub(crate) async fn describe_patiently(&mut self, sql: &str) -> Result<Described, WireError> {
+        let since = Instant::now();
+        loop {
+            match self.describe(sql).await {
+                Err(error) if error.awaits_takeover() && self.let_go() => {
+                    if !Box::pin(self.wait(since)).await {
+                        return Err(error);
+                    }
+                }
+                outcome => return outcome,
+            }
+        }
     }
 
     /// True when it is worth another try.

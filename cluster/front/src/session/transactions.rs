@@ -140,7 +140,11 @@ impl Session {
                 .any(|at| at.eq_ignore_ascii_case(word.as_bytes()))
         };
         let is_serial = self.transactions == Transactions::Serial;
+        // A script that ends a replica's snapshot must not take the next one unchecked.
+        let has_snapshot =
+            !self.local.is_autocommit() && self.forwarder.as_ref().is_some_and(|it| it.is_needed());
         let has_state = self.switches.any()
+            || has_snapshot
             || self.temporary.is_some()
             || !(self.wish.level().is_any() || self.is_autocommit());
         let mut words = switches::ALL

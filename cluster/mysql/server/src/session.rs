@@ -270,7 +270,7 @@ impl Session {
     pub(crate) fn settle_freshness(&mut self) {
         let (level, way) = (self.freshness(), &self.server.front.forwarder);
         self.reads_fresh =
-            !level.is_any() || way.as_ref().is_some_and(|it| it.doubt(level).is_some());
+            !level.is_any() || way.as_ref().is_some_and(|it| it.doubts_schema(level));
     }
 
     /// Returns whether the primary must confirm the definitions by which the running statement reads.

@@ -307,10 +307,10 @@ async fn an_edited_primary_with_a_replica_opens_no_exit() -> Result<()> {
 }
 
 #[tokio::test]
-async fn an_unverified_replica_serves_reads_and_peers() -> Result<()> {
+async fn an_unverified_replica_serves_peers_but_no_client() -> Result<()> {
     let mut scene = Scene::of(&["n1", "n2"]).await?;
     scene.start(1, "catching_up").await?;
-    scene.expect(1, "sql stream rejoin snapshot warned").await
+    scene.expect(1, "stream rejoin snapshot warned").await
 }
 
 #[tokio::test]
@@ -318,7 +318,7 @@ async fn an_edited_replica_gives_nothing_to_peers() -> Result<()> {
     let mut scene = Scene::of(&["n1", "n2"]).await?;
     scene.edit(1, EDIT)?;
     scene.start(1, "catching_up").await?;
-    scene.expect(1, "sql warned").await
+    scene.expect(1, "warned").await
 }
 
 #[tokio::test]
@@ -341,7 +341,7 @@ async fn a_replica_in_doubt_gives_only_a_file_with_a_warning() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_diverged_replica_gives_no_feed_or_backup() -> Result<()> {
+async fn a_diverged_replica_gives_clients_only_a_file_with_a_warning() -> Result<()> {
     let mut scene = Scene::of(&["n1", "n2"]).await?;
     scene.edit(1, EDIT)?;
     tidegate_engine::damage::write_sums(&scene.nodes[1].options().data_dir)?;
@@ -349,7 +349,7 @@ async fn a_diverged_replica_gives_no_feed_or_backup() -> Result<()> {
     scene.nodes[0].spawn()?;
     wait_state(&mut scene.nodes[1], "diverged").await?;
     scene.nodes[0].kill()?;
-    scene.expect(1, "sql stream rejoin snapshot").await
+    scene.expect(1, "stream rejoin snapshot warned").await
 }
 
 #[tokio::test]
@@ -364,7 +364,7 @@ async fn an_empty_replica_opens_no_exit() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_stalled_replica_gives_no_backup() -> Result<()> {
+async fn a_stalled_replica_gives_clients_only_a_file_with_a_warning() -> Result<()> {
     let mut scene = Scene::of(&["n1", "n2"]).await?;
     scene.edit(1, "CREATE UNIQUE INDEX only_here ON t (a)")?;
     tidegate_engine::damage::write_sums(&scene.nodes[1].options().data_dir)?;
@@ -373,7 +373,7 @@ async fn a_stalled_replica_gives_no_backup() -> Result<()> {
     run_soon(&scene.nodes[0], "INSERT INTO t VALUES ('last')").await?;
     scene.start(1, "stalled").await?;
     scene.nodes[0].kill()?;
-    scene.expect(1, "sql stream rejoin snapshot").await
+    scene.expect(1, "stream rejoin snapshot warned").await
 }
 
 #[tokio::test]

@@ -514,6 +514,7 @@ impl Router<'_> {
     /// The databases that the token may use. Without shards and a primary, as far as this node knows.
     pub(super) async fn visible_names(&mut self) -> Result<Vec<String>, MysqlError> {
         const REFRESH_MAX: std::time::Duration = std::time::Duration::from_millis(500);
+        self.session.settle_freshness();
         let mut names = Vec::new();
         if let Some(databases) = self.session.root.sharded().cloned() {
             self.identify_for(None).await?;
