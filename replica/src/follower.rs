@@ -408,7 +408,10 @@ impl Follower {
         let next = match ended {
             Ended::SnapshotRequired(SnapshotReason::Forked { fork: Some(fork) }, text) => {
                 self.draft.source = None;
-                self.set_aside(node.engine.clone(), fork, &text).await
+                match stream.run_until_cancelled(self.may_discard()).await {
+                    Some(true) => self.set_aside(node.engine.clone(), fork, &text).await,
+                    _ => self.keep_own(&text),
+                }
             }
             ended => self.ended(ended),
         };

@@ -9,6 +9,7 @@
 //! A node that was found different is repaired in the same way, when an operator wants it.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use tidegate_engine::batch::rejoin;
 use tidegate_engine::change::Touched;
@@ -29,8 +30,36 @@ use crate::{dial, standing};
 
 /// The batch of a rejoin or a repair does not resume. After so many breaks a snapshot is taken, which does.
 const BROKEN_FETCHES_MAX: u32 = 3;
+/// A follower waits so long for its member to compare the source's history, and then dials again.
+const COMPARISON_MAX: Duration = Duration::from_secs(2);
 
 impl Follower {
+    /// Returns whether this node may give up changes for its source. See [`crate::promise`].
+    pub(super) fn may_discard(&self) -> impl Future<Output = bool> + use<> {
+        let (config, url) = (self.config.clone(), self.url.clone());
+        async move {
+            if !config.promise.needs_comparison() {
+                return true;
+            }
+            match dial::describe(&url, config.node.as_str(), &config.settings).await {
+                Ok(source) if source.is_open => {
+                    let compared = config.promise.compared(source.history.epoch());
+                    tokio::time::timeout(COMPARISON_MAX, compared).await.is_ok()
+                }
+                _ => false,
+            }
+        }
+    }
+
+    /// Keeps the changes that the source lacks, and dials again.
+    pub(super) fn keep_own(&mut self, text: &str) -> Next {
+        self.prover.void("changes that the source lacks");
+        let detail =
+            format!("{text}; they are kept until the members have compared their histories");
+        self.publish(Phase::Connecting, &detail);
+        Next::Wait
+    }
+
     /// Writes down what was changed after `fork`. If that cannot be done nothing is given up.
     pub(super) async fn set_aside(&mut self, engine: Arc<Engine>, fork: Seq, text: &str) -> Next {
         // Known to differ, and so not ready, from here on.
