@@ -84,7 +84,11 @@ pub(super) fn outages(status: &Status) -> Vec<String> {
     if let Some(why) = control.joining {
         return vec![format!("{asked} is not in a cluster yet: {why}")];
     }
-    let mut lines = unreachable(status);
+    // The members of the other history are not down, and a recovery would be the wrong remedy.
+    let mut lines = match control.stand_off {
+        true => Vec::new(),
+        false => unreachable(status),
+    };
     lines.extend(control.unreachable);
     let priority = |it: &MemberStatus| {
         let priority = it.probed().priority.filter(|it| *it > 0)?;

@@ -199,6 +199,8 @@ pub struct ControlStatus {
     pub epoch: u64,
     /// All members, by name.
     pub members: Vec<MemberStatus>,
+    /// Why this member must not serve: its history is disputed, a loss is not recorded yet, or its primary does not list it.
+    pub withheld: Option<String>,
     /// On the primary: for how long it may speak.
     pub lease: Option<Lease>,
     /// On a primary that goes on although replicas are away: for how many writes wait instead of

@@ -5,6 +5,7 @@
 //! With `TIDEGATE_TEST_TRACE=1`, a seed that passes prints its story too.
 
 mod floors;
+mod histories;
 mod invariants;
 mod member;
 mod world;

@@ -21,6 +21,7 @@ use tidegate_control::control::lease::Terms;
 use tidegate_control::control::membership::Change;
 use tidegate_control::control::quorum::MemberId;
 use tidegate_control::control::state::{Command, State};
+use tidegate_control::control::trail::Trail;
 use tidegate_e2e::rng::Rng;
 
 use crate::invariants;
@@ -119,6 +120,8 @@ pub struct World {
     partitioned_until: u64,
     agreed: Vec<Entry>,
     pub latest: State,
+    /// The grants that have made it.
+    trail: Trail,
     coordinator: MemberId,
     ballot: Option<(MemberId, Ballot, Option<Instant>)>,
     messages: Vec<(u64, MemberId, Message)>,
@@ -222,6 +225,7 @@ impl World {
             asked,
             agreed: Vec::new(),
             latest: State::default(),
+            trail: Trail::default(),
             coordinator: 1,
             ballot: None,
             messages: Vec::new(),

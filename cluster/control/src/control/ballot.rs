@@ -193,6 +193,7 @@ impl Ballot {
             ack,
             reach: farthest.1,
             in_sync,
+            stamp: None,
         };
         Ok(Choice {
             grant,

@@ -149,6 +149,14 @@ impl Control {
 
     async fn try_to_begin(&self) -> Result<(), Obstacle> {
         let own = self.introduction("").await;
+        if own.is_member && self.has_yielded() {
+            // It may have been removed on purpose.
+            return Err(format!(
+                "the history that goes on does not list {}. To take it back, stop it, delete control/ from its data \
+                 directory, start it with the present members in cluster.peers, and run `tidegate members add`",
+                self.name
+            ).into());
+        }
         if own.is_member {
             return Ok(self.confirm_admission(&own).await?);
         }

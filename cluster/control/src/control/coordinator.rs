@@ -20,7 +20,7 @@ use super::hearing::Hearing;
 use super::low_disk_failover::low_disk_move;
 use super::membership;
 use super::quorum::MemberId;
-use super::state::{Command, Grant, State};
+use super::state::{Command, Grant, Loss, Stamp, State};
 use super::wire::{
     Answer, CountOn, Looked, Move, Question, RECOVERY_ADVICE, SealedWord, Word, WordCall,
 };
@@ -55,6 +55,8 @@ pub(super) struct Coordinator {
     next_survey: Instant,
     /// What was told last, so that it is told once.
     told: String,
+    /// In which epoch members have described losses that the next record must state, and those descriptions.
+    unrecorded: (u64, BTreeSet<String>),
 }
 
 /// What a choice shall come to, if that is possible.
@@ -84,6 +86,7 @@ impl Coordinator {
             next_try: now,
             next_survey: now,
             told: String::new(),
+            unrecorded: Default::default(),
         }
     }
 
@@ -200,6 +203,10 @@ impl Coordinator {
         }
         let members = self.control.members().await.ok()?;
         let looked = self.look(&members, state.epoch, |_| false).await;
+        if let Some(loss) = self.unrecorded(state.epoch) {
+            tracing::warn!("starting a new epoch to record that {loss}");
+            return Some(Need::AnEpoch);
+        }
         let with_rows = members.all.iter().filter(|(_, member)| !member.is_witness);
         let mut promised =
             with_rows.filter_map(|(id, m)| Some((&m.name, looked.get(id)?.promised)));
@@ -223,6 +230,7 @@ impl Coordinator {
         Some(Need::LowDisk(Move {
             to,
             accepts_loss: false,
+            ends_stand_off: false,
         }))
     }
 
@@ -241,17 +249,40 @@ impl Coordinator {
             WordCall::Look {
                 epoch,
                 cut_off: None,
+                trail_end: Some(self.control.trail().end()),
             },
             deadline,
         );
         while !is_enough(&looked)
             && let Some((member, answer)) = answers.recv().await
         {
-            looked.insert(member, answer);
+            if !self.control.meets_rival(&answer.trail) {
+                looked.insert(member, answer);
+            }
         }
+        // A member that has not applied the latest grant does not know what its record states.
+        let current = looked
+            .values()
+            .filter(|it| it.primary.is_some_and(|(of, _)| of == epoch));
+        if self.unrecorded.0 != epoch {
+            self.unrecorded = (epoch, BTreeSet::new());
+        }
+        self.unrecorded
+            .1
+            .extend(current.filter_map(|it| it.unrecorded.clone()));
         let promised = looked.values().map(|answer| answer.promised);
         self.highest = promised.fold(self.highest, u64::max);
         looked
+    }
+
+    /// Returns the losses that members have described while this epoch was the latest.
+    fn unrecorded(&self, epoch: u64) -> Option<String> {
+        let losses = self
+            .unrecorded
+            .1
+            .iter()
+            .filter(|_| self.unrecorded.0 == epoch);
+        losses.cloned().reduce(|a, b| format!("{a}; {b}"))
     }
 
     /// The same question to every other member; the answers come as they come.
@@ -283,6 +314,7 @@ impl Coordinator {
 
     /// Seals the members and grants the next epoch to the one that must have it.
     async fn elect(&mut self, wanted: Wanted) -> Result<Grant, String> {
+        self.control.require_settled_history()?;
         let state = self.control.agreed();
         let members = self.control.members().await?;
         let is_ordered = wanted.primary.is_some() && wanted.company.is_none();
@@ -344,6 +376,7 @@ impl Coordinator {
             epoch,
             accepts_loss,
             awaits_readers: true,
+            trail: self.control.trail(),
         };
         let mut answers = self.ask_all::<SealedWord>(members, seal, patience);
         let own = self.control.clone();
@@ -438,10 +471,21 @@ impl Coordinator {
         if let Some(only) = only.filter(|only| *only != grant.primary) {
             return Err(paused(members, only));
         }
-        if let Some(loss) = outcome.loss {
-            hearing.tell_loss(control, members, &grant, loss).await?;
+        let losses = outcome
+            .loss
+            .into_iter()
+            .chain(self.unrecorded(ballot.state.epoch));
+        let mut loss = Loss::None;
+        if let Some(text) = losses.reduce(|a, b| format!("{a}; {b}")) {
+            hearing.tell_loss(control, members, &grant, text).await?;
+            loss = Loss::Recorded;
         }
-        Ok(grant)
+        if ballot.accepts_loss {
+            loss = Loss::Accepted;
+        }
+        let nonce = getrandom::u64().map_err(|error| error.to_string())?;
+        let stamp = Some(Stamp { nonce, loss });
+        Ok(Grant { stamp, ..grant })
     }
 
     /// Data that is of a later epoch than the one asked for: once more, with a higher one. It
@@ -525,6 +569,7 @@ impl Coordinator {
             ));
         }
         if state.primary == Some(to)
+            && !wanted.ends_stand_off
             && self
                 .control
                 .local_voter

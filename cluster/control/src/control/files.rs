@@ -12,6 +12,8 @@
 //!   former    the names of members, past and present
 //!   recovery  the recovery that made this member, or is to
 //!   outranked the epoch of a recovery that has left this member behind
+//!   adopted   the state of another member, which the next start takes for its own
+//!   yielded   what this member has given up with its former history, until it has rejoined
 //!   probe     nothing; written to see whether the disk takes something again
 //!   pace      nothing; written regularly to measure the disk
 //! ```

@@ -26,8 +26,11 @@ impl Control {
         lock(&self.floor).clone()
     }
 
+    /// A floor that shows a loss is kept until a record states that loss.
     pub(super) fn note_floor(&self, floor: &Floor) {
-        lock(&self.floor).merge(floor);
+        if self.unrecorded().is_none() {
+            lock(&self.floor).merge(floor);
+        }
     }
 
     /// Enters what was acknowledged, and returns the floor to send. Without a lease, or with an in-sync member that

@@ -1,9 +1,11 @@
-//! Finds out that this member has applied Raft entries which the coordinator lacks (ADR 445).
+//! Finds out that two members of one history have applied different Raft entries (ADR 445).
 //!
-//! Raft excludes that, unless the disks of a majority have gone back. The member then starts again from the coordinator's state.
+//! Raft excludes that, unless the disks of a majority have gone back. The member with the shorter trail then starts again
+//! from the other's state, and with equal trails the coordinator's state counts. `disputes` has trails that differ.
 
 use std::convert::Infallible;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use openraft::{LogId, Vote};
 use serde::{Deserialize, Serialize};
@@ -12,7 +14,8 @@ use tokio_util::sync::CancellationToken;
 
 use super::quorum::MemberId;
 use super::store::{self, ADOPTED, Agreed};
-use super::wire::{Word, WordCall};
+use super::trail::Trail;
+use super::wire::{ConsensusCall, Word, WordCall};
 use super::{ANSWER_MAX, Control};
 
 /// How far a member has come in the consensus.
@@ -20,7 +23,10 @@ use super::{ANSWER_MAX, Control};
 pub(super) struct Lineage {
     vote: Vote<MemberId>,
     last_index: Option<u64>,
-    agreed: Agreed,
+    pub agreed: Agreed,
+    /// An operator is ending a stand-off on this member.
+    #[serde(default)]
+    pub is_chosen: bool,
 }
 
 impl Lineage {
@@ -53,7 +59,39 @@ impl Control {
             vote: vote.await.ok()?,
             last_index: self.log.last_index(),
             agreed,
+            is_chosen: self.disputes.is_chosen.load(Ordering::Relaxed),
         })
+    }
+
+    /// Refuses a Raft message from another history, and one that would win although its sender's log lacks a mark of
+    /// this member's trail. The sender has applied its trail up to this revision.
+    pub(super) fn screen(
+        &self,
+        call: &ConsensusCall,
+        theirs: &Trail,
+        applied: u64,
+    ) -> Result<(), String> {
+        let vote = *self.raft.metrics().borrow().vote.leader_id();
+        let would_win = match call {
+            ConsensusCall::Vote(it) => it.last_log_id >= self.applied.borrow().applied,
+            ConsensusCall::Append(it) => *it.vote.leader_id() >= vote,
+            ConsensusCall::Snapshot(it) => *it.vote.leader_id() >= vote,
+        };
+        let own = self.trail();
+        let lacks = own.forks_from(theirs) || own.extends(theirs);
+        match self.meets_rival(&theirs.until(applied)) || would_win && lacks {
+            true => Err(format!(
+                "{} has applied entries that the sender lacks",
+                self.name
+            )),
+            false => Ok(()),
+        }
+    }
+
+    /// Returns a member whose trail went beyond this one's at the last probe.
+    pub(super) fn member_ahead(&self) -> Option<MemberId> {
+        let (own, mut answers) = (self.trail(), self.last_answers().into_iter());
+        answers.find_map(|(id, looked)| looked.trail.extends(&own).then_some(id))
     }
 
     /// Returns true if this member has applied an entry at that index.
@@ -62,7 +100,7 @@ impl Control {
         applied.is_some_and(|it| it.index >= index)
     }
 
-    /// Compares this member with the coordinator once in each lease period.
+    /// Compares this member with the others once in each lease period.
     pub(super) async fn watch_forks(
         self: Arc<Self>,
         stop: CancellationToken,
@@ -70,10 +108,9 @@ impl Control {
         let watching = async {
             loop {
                 tokio::time::sleep(self.terms.lease).await;
-                if let Some(agreed) = self.find_fork().await
-                    && let Err(why) = self.adopt(agreed).await
-                {
-                    tracing::error!("the coordinator's state cannot be adopted: {why}");
+                self.note_rejoining().await;
+                if let Err(why) = self.end_fork().await {
+                    tracing::error!("another member's state cannot be adopted: {why}");
                 }
             }
         };
@@ -81,26 +118,51 @@ impl Control {
         Ok(())
     }
 
+    async fn end_fork(self: &Arc<Self>) -> Result<(), String> {
+        if let Some(agreed) = self.find_forgotten().await {
+            return self.adopt(agreed).await;
+        }
+        let Some(agreed) = self.find_fork().await else {
+            return Ok(());
+        };
+        if !self.is_witness() {
+            // Trails may be too short to show that both have opened the same epoch. This promise causes a later one.
+            self.seal(self.agreed().epoch + 1, false).await?;
+        }
+        self.adopt(agreed).await
+    }
+
+    /// Returns the state of a member that has marks which this one lacks, although this one has applied a later entry.
+    async fn find_forgotten(&self) -> Option<Agreed> {
+        let theirs = self.lineage_of(self.member_ahead()?).await?.agreed;
+        let own = self.applied.borrow().clone();
+        (theirs.applied <= own.applied && theirs.trail.extends(&own.trail)).then_some(theirs)
+    }
+
     /// Returns the coordinator's state if this member's has forked from it.
     async fn find_fork(&self) -> Option<Agreed> {
         let own = self.lineage().await?;
         let leader = own.vote.leader_id().voted_for();
         let to = leader.filter(|it| *it != self.id && own.vote.is_committed())?;
+        let theirs = self.lineage_of(to).await?;
+        let trails = (&own.agreed.trail, &theirs.agreed.trail);
+        let is_covered = !trails.0.forks_from(trails.1) && !trails.0.extends(trails.1);
+        (is_covered && own.forks_from(&theirs)).then_some(theirs.agreed)
+    }
+
+    async fn lineage_of(&self, to: MemberId) -> Option<Lineage> {
         let url = self.url(&self.records().get(&to)?.member);
         let call = WordCall::Lineage;
         let word = Word { to, call };
-        let theirs: Lineage = self.parts.links.ask(&url, &word, ANSWER_MAX).await.ok()?;
-        own.forks_from(&theirs).then_some(theirs.agreed)
+        self.parts.links.ask(&url, &word, ANSWER_MAX).await.ok()
     }
 
-    async fn adopt(self: &Arc<Self>, agreed: Agreed) -> Result<(), String> {
+    /// Has the node start again from this state.
+    pub(super) async fn adopt(&self, agreed: Agreed) -> Result<(), String> {
+        let _one = self.leaving.lock().await;
         tracing::warn!(
-            "the disks of most members were rolled back: this member adopts their Raft state. Check `tidegate members`"
+            "disks were rolled back, and other members have gone another way: this member adopts their Raft state. Check `tidegate members`"
         );
-        if !self.is_witness() {
-            // Both histories may have opened the same epoch. This promise causes a later one, in which the copy can rejoin.
-            self.seal(self.agreed().epoch + 1, false).await?;
-        }
         let stored = store::replace(&self.files, ADOPTED, agreed).await;
         stored.map_err(|error| error.to_string())?;
         self.has_left.send_replace(true);
@@ -123,6 +185,7 @@ mod tests {
             vote: Vote::new_committed(3, 1),
             last_index: Some(last_index),
             agreed,
+            is_chosen: false,
         }
     }
 

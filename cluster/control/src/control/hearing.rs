@@ -8,11 +8,13 @@ use tokio::runtime::Handle;
 use tokio::task::JoinSet;
 
 use super::ballot::{Ballot, Sealed};
+use super::disputes::BEHIND;
 use super::floor::{Evidence, Floor, Outcome, Report};
 use super::members::Members;
 use super::preference::Candidacy;
 use super::quorum::MemberId;
 use super::state::Grant;
+use super::trail::Trail;
 use super::wire::{SealedWord, Word, WordCall};
 use super::{ANSWER_MAX, Control};
 use crate::named::Extent;
@@ -30,12 +32,21 @@ pub(super) struct Hearing {
     compared: BTreeMap<MemberId, Floor>,
     /// These members may hold a read lease of the old primary until then.
     readers: BTreeMap<MemberId, Instant>,
+    /// The coordinator's trail.
+    trail: Trail,
+    /// A member has answered with a longer trail.
+    is_behind: bool,
+    /// The data of these members belongs to a history that has given way.
+    foreign: BTreeSet<MemberId>,
 }
 
 impl Hearing {
     /// Begins with the floors of the last probes, because the only member that remembers may be slow to promise.
     pub fn new(control: &Control, members: &Members) -> Self {
-        let mut hearing = Self::default();
+        let mut hearing = Self {
+            trail: control.trail(),
+            ..Self::default()
+        };
         for (id, member) in members.all.iter().filter(|(_, it)| !it.is_witness) {
             hearing.evidence.members.insert(*id, member.name.clone());
         }
@@ -49,7 +60,18 @@ impl Hearing {
         hearing
     }
 
-    pub fn note(&mut self, ballot: &mut Ballot, member: MemberId, word: SealedWord) {
+    pub fn note(&mut self, ballot: &mut Ballot, member: MemberId, mut word: SealedWord) {
+        self.is_behind |= word.trail.extends(&self.trail);
+        let is_named = ballot.accepts_loss && ballot.wanted == Some(member);
+        if let Some(holding) = word
+            .holding
+            .as_mut()
+            .filter(|_| word.is_foreign && !is_named)
+        {
+            (holding.reach, holding.is_sound, word.extent) = ((0, 0), false, None);
+            (word.candidacy.is_last_resort, word.candidacy.is_stalled) = (false, false);
+            self.foreign.insert(member);
+        }
         self.recovers_in = self.recovers_in.max(word.recovers_in);
         self.extents.extend(word.extent.map(|it| (member, it)));
         self.candidacies.insert(member, word.candidacy);
@@ -78,6 +100,23 @@ impl Hearing {
                 .filter(|_| ballot.candidates.contains_key(&member)),
         };
         ballot.answers.insert(member, sealed);
+        self.count_foreign(ballot);
+    }
+
+    /// Once every data member has answered, waiting can find no further write. Foreign copies then count as empty ones.
+    fn count_foreign(&self, ballot: &mut Ballot) {
+        let Evidence {
+            members, reports, ..
+        } = &self.evidence;
+        if members.keys().all(|id| reports.contains_key(id)) {
+            let foreign = ballot
+                .answers
+                .iter_mut()
+                .filter(|(id, _)| self.foreign.contains(id));
+            for holding in foreign.filter_map(|(_, it)| it.holding.as_mut()) {
+                holding.is_sound = true;
+            }
+        }
     }
 
     /// Returns whether every voter has told its floor, now or to the last probe.
@@ -87,7 +126,17 @@ impl Hearing {
     }
 
     pub fn judge(&self, ballot: &Ballot) -> Result<Outcome, String> {
+        if self.is_behind {
+            return Err(BEHIND.to_owned());
+        }
         let mut outcome = (self.evidence).judge(ballot, |it| it.choose_by(&self.candidacies))?;
+        if self.foreign.contains(&outcome.choice.grant.primary) {
+            return Err(
+                "the in-sync members hold only the rows of a history that has given way. Run \
+                 `tidegate promote --accept-loss any` on the member whose rows you keep"
+                    .to_owned(),
+            );
+        }
         // A member gives up its read lease with its promise. A silent one must lose it before another primary leads.
         let silent = (self.readers.iter()).filter(|(id, _)| !ballot.has_promised(**id));
         let not_before = &mut outcome.choice.not_before;

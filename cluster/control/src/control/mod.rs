@@ -19,7 +19,7 @@
 //! chosen: see [`ballot`] and [`in_sync`].
 //!
 //! Pure: `quorum`, `state`, `lease`, `ballot`, `in_sync`, `ack_quorum`, `low_disk_failover`, `founding`, `membership`,
-//! `reach`, `full_set`, `floor`, `preference`, `absence`.
+//! `reach`, `full_set`, `floor`, `preference`, `absence`, `trail`, `contest`.
 //! They take the time and what was heard, and give back decisions; the rest asks, stores and obeys.
 
 mod absence;
@@ -31,9 +31,11 @@ pub mod ballot;
 mod bootstrap;
 mod changes;
 mod consensus;
+pub mod contest;
 mod coordinator;
 mod data_path;
 mod data_report;
+mod disputes;
 pub mod files;
 pub mod floor;
 mod floor_keeping;
@@ -46,6 +48,7 @@ pub mod in_sync;
 pub mod lease;
 mod lease_members;
 mod links;
+mod losses;
 mod low_disk_failover;
 mod members;
 pub mod membership;
@@ -69,6 +72,7 @@ pub mod state;
 mod store;
 pub(crate) mod succession;
 mod tenure;
+pub mod trail;
 mod voter;
 pub(crate) mod wire;
 
@@ -182,6 +186,8 @@ pub struct Control {
     has_left: watch::Sender<bool>,
     log: store::Log,
     applied: watch::Receiver<store::Agreed>,
+    disputes: disputes::Disputes,
+    yielded: Mutex<Option<losses::Yielded>>,
     /// One order to leave is stored at a time.
     leaving: tokio::sync::Mutex<()>,
     /// The latest epoch for which an operator has accepted a loss.
@@ -263,8 +269,11 @@ impl Control {
             addresses: addresses.clone(),
             probes: probes.subscribe(),
             files: files.clone(),
+            log: log.clone(),
+            applied: applied.clone(),
             lease: terms.lease,
         };
+        let yielded = losses::Yielded::read(&files).map_err(control_error)?;
         let outranked_by: Option<u64> = files.read(recovery::OUTRANKED).map_err(control_error)?;
         let raft = Raft::new(
             identity.id,
@@ -308,6 +317,8 @@ impl Control {
             has_left: watch::Sender::new(false),
             log,
             applied,
+            disputes: disputes::Disputes::default(),
+            yielded: Mutex::new(yielded),
             leaving: tokio::sync::Mutex::default(),
             loss_accepted: watch::Sender::new(0),
             no_primary: watch::Sender::new(None),
@@ -324,6 +335,7 @@ impl Control {
         if let Some(epoch) = outranked_by {
             control.meet(epoch, "an earlier run of this node");
         }
+        control.trust_primary(0);
         control.report_now(&mut floor::Raising::default());
         control.spawn_on_workers();
         control.spawn_on_control_thread(wished);
@@ -382,6 +394,7 @@ impl Control {
         tasks.spawn("beginning", bootstrap::run(self.clone(), stop.clone()));
         tasks.spawn("control status", reporting::run(self.clone(), stop.clone()));
         tasks.spawn("data path", self.clone().keep_reporting(stop.clone()));
+        tasks.spawn("disputes", self.clone().settle_disputes(stop.clone()));
         tasks.spawn("forks", self.clone().watch_forks(stop.clone()));
         if self.parts.keeper.is_some() {
             tasks.spawn(

@@ -20,8 +20,8 @@ use super::founding::Member;
 use super::links::Links;
 use super::membership::Record;
 use super::quorum::MemberId;
-use super::store::Types;
-use super::wire::{Consensus, ConsensusCall, Probes, store_time};
+use super::store::{Agreed, Log, Types};
+use super::wire::{Consensus, ConsensusCall, Probes, store_time, trail_for};
 
 /// A call gets at least so many steps. A member may have to store a vote, cut its log and append to it.
 const CALL_STEPS: u32 = 4;
@@ -37,6 +37,10 @@ pub struct Network {
     pub probes: watch::Receiver<Probes>,
     /// This member's own disk.
     pub files: Files,
+    /// This member's log.
+    pub(super) log: Log,
+    /// What it has applied.
+    pub(super) applied: watch::Receiver<Agreed>,
     /// No step is longer than this.
     pub lease: Duration,
 }
@@ -77,7 +81,14 @@ impl Way {
         A: DeserializeOwned,
         E: std::error::Error + Serialize + DeserializeOwned,
     {
-        let body = Consensus { to: self.to, call };
+        let agreed = self.network.applied.borrow().clone();
+        let (applied, trail) = (agreed.state.revision, self.network.log.trail_after(agreed));
+        let body = Consensus {
+            to: self.to,
+            call,
+            trail: trail_for(&trail, &self.network.probes.borrow(), self.to),
+            applied,
+        };
         let url = self.network.addresses.of(&self.member);
         let deadline = option.hard_ttl().max(self.step(&url) * CALL_STEPS);
         let answer = self.network.links.ask(&url, &body, deadline).await;

@@ -60,7 +60,7 @@ impl Control {
         Ok(())
     }
 
-    /// The members that answer, this one included.
+    /// The members that answer, this one included. What a member of another history says has no meaning here.
     pub(super) async fn probe(&self) -> BTreeMap<MemberId, Looked> {
         let mut asking = JoinSet::new();
         for (id, record) in self.records() {
@@ -70,6 +70,8 @@ impl Control {
             }
         }
         let others = asking.join_all().await.into_iter().flatten();
+        let others =
+            others.filter(|(_, it)| it.outranked_by.is_some() || !self.meets_rival(&it.trail));
         self.refresh_report().await;
         let own = self.looked(self.agreed().epoch);
         others.chain([(self.id, own)]).collect()
@@ -89,7 +91,11 @@ impl Control {
         let (epoch, cut_off) = (self.agreed().epoch, is_cut_off.then_some(self.id));
         let word = Word {
             to,
-            call: WordCall::Look { epoch, cut_off },
+            call: WordCall::Look {
+                epoch,
+                cut_off,
+                trail_end: Some(self.applied.borrow().trail.end()),
+            },
         };
         async move {
             for url in addresses.all_of(&member) {
@@ -212,6 +218,15 @@ impl Control {
         }
     }
 
+    /// Says so if the primary's committed list lacked this member at the last probe.
+    pub(super) fn unlisted(&self) -> Option<String> {
+        let (primary, probes) = (self.latest().primary?, self.probes.borrow());
+        let (_, members) = probes.get(&primary)?.as_ref()?.members.as_ref()?;
+        (!members.contains(&self.id)).then(|| {
+            "the primary does not list this node as a member: stop it, or run `tidegate members add`".to_owned()
+        })
+    }
+
     /// Adds to `control` of `/status` what `ControlStatus` has no fields for.
     pub fn add_to_status(&self, status: &mut Status) {
         let Some(control) = &mut status.control else {
@@ -242,7 +257,10 @@ impl Control {
         let joining = self.joining.borrow().clone();
         let (outranked, unreachable) = (self.outranked(), self.unreachable());
         control.probed = Some(ProbedControl {
-            no_primary: answers.find_map(|looked| looked.no_primary.clone()),
+            no_primary: self
+                .stand_off()
+                .or_else(|| answers.find_map(|looked| looked.no_primary.clone())),
+            stand_off: self.stand_off().is_some(),
             failover_paused: membership::is_paused(&records),
             awaits_decision: joining.as_ref().is_some_and(|it| it.awaits_decision),
             joining: joining.map(|it| it.why),

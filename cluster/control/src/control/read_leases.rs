@@ -74,7 +74,12 @@ impl Control {
             lease.end();
         }
         let (epoch, asked) = (self.latest().epoch, Instant::now());
-        let call = WordCall::Read { epoch, reader };
+        let trail = self.trail().since(u64::MAX);
+        let call = WordCall::Read {
+            epoch,
+            reader,
+            trail,
+        };
         let grant = self.ask_primary(call, self.terms.reading()).await.flatten();
         let Some(ReadGrant {
             acknowledged,

@@ -90,6 +90,7 @@ impl Outset {
                 // The id goes last: until then a start begins here again.
                 for name in [
                     store::ADOPTED,
+                    super::losses::YIELDED,
                     "log",
                     "state",
                     "vote",

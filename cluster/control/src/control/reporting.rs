@@ -52,6 +52,7 @@ impl Control {
             .collect();
         told.sort_by(|a, b| a.node.cmp(&b.node));
         let (leads, asked) = (agreed.primary == Some(self.id), self.asked());
+        let withheld = self.withheld().or_else(|| self.unlisted());
         self.parts.status.send_modify(|status| {
             status.epoch = status.epoch.max(agreed.epoch);
             if let Some(primary) = agreed.primary {
@@ -60,6 +61,7 @@ impl Control {
             status.control = Some(ControlStatus {
                 epoch: agreed.epoch,
                 members: told,
+                withheld,
                 lease: leads.then(|| self.parts.lease.clone()),
                 waits_for_only: (leads && agreed.is_lowered(asked)).then_some(agreed.ack),
                 asked,

@@ -21,6 +21,12 @@ pub(super) struct Callers {
 impl Control {
     /// Notes the latest grant that another member knows to be committed.
     pub(super) fn note_primary(&self, looked: &BTreeMap<MemberId, Looked>) {
+        let may_follow = |it: &&Looked| self.may_follow(&it.trail);
+        for (id, it) in looked.iter().filter(|(_, it)| may_follow(it)) {
+            if let Some((epoch, _)) = it.primary.filter(|(_, primary)| primary == id) {
+                self.trust_primary(epoch);
+            }
+        }
         let lists_this = |it: &&Looked| {
             it.members
                 .as_ref()
@@ -29,6 +35,7 @@ impl Control {
         let latest = looked
             .values()
             .filter(lists_this)
+            .filter(may_follow)
             .filter_map(|it| it.primary)
             .max();
         let known = self.latest().epoch;

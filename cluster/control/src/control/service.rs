@@ -100,13 +100,24 @@ impl Service {
 #[tonic::async_trait]
 impl Served for Service {
     async fn consensus(&self, request: Request<pb::ControlMessage>) -> Reply {
-        let (caller, Consensus { to, call }) = hear(request)?;
+        let (
+            caller,
+            Consensus {
+                to,
+                call,
+                trail,
+                applied,
+            },
+        ) = hear(request)?;
         let control = self.voting(to)?;
         if caller.vouched.is_some()
             && let Some(speaker) = control.name_of(candidate(&call)).await
         {
             caller.check(&speaker)?;
         }
+        control
+            .screen(&call, &trail, applied)
+            .map_err(Status::failed_precondition)?;
         let raft = &control.raft;
         match call {
             ConsensusCall::Vote(vote) => {
@@ -135,8 +146,12 @@ impl Served for Service {
             WordCall::Renew {
                 epoch,
                 listed,
+                trail,
                 floor,
             } => {
+                control
+                    .require_same_history(&trail)
+                    .map_err(Status::failed_precondition)?;
                 let ours = control.lease_members().await.map_err(Status::unavailable)?;
                 if caller.vouched.is_some() {
                     let primary = control.primary_of(epoch).await;
@@ -147,12 +162,18 @@ impl Served for Service {
                     }
                 }
                 let terms = control.local_voter.renew(epoch, listed, ours.listed);
-                if let Some(floor) = floor.filter(|_| terms.is_some()) {
-                    control.note_floor(&floor);
+                if terms.is_some() && control.may_follow(&trail) {
+                    control.trust_primary(epoch);
+                    control.note_floor(&floor.unwrap_or_default());
                 }
                 encode(&terms)
             }
             WordCall::Lineage => encode(&control.lineage().await),
+            WordCall::Contest { from, trail } => {
+                caller.check(&from.1.name)?;
+                control.note_contender(from.0, from.1, &trail);
+                encode(&control.lineage().await)
+            }
             WordCall::Compare { floor } => {
                 let own = control.clone();
                 let lacks = control
@@ -166,7 +187,11 @@ impl Served for Service {
                 }
                 encode(&())
             }
-            WordCall::Look { epoch, cut_off } => {
+            WordCall::Look {
+                epoch,
+                cut_off,
+                trail_end,
+            } => {
                 if let Some(member) = cut_off {
                     if let Some(record) = control.records().get(&member) {
                         caller.check(&record.member.name)?;
@@ -175,19 +200,32 @@ impl Served for Service {
                 }
                 control.note_caller(name);
                 control.refresh_report().await;
-                encode(&control.looked(epoch))
+                let mut looked = control.looked(epoch);
+                looked.trail = looked.trail.since(trail_end.unwrap_or(u64::MAX));
+                encode(&looked)
             }
             WordCall::Seal {
                 epoch,
                 accepts_loss,
                 awaits_readers,
+                trail,
             } => {
+                control
+                    .require_same_history(&trail)
+                    .map_err(Status::failed_precondition)?;
                 let sealed = control.seal(epoch, accepts_loss).await;
                 let sealed = sealed.map_err(Status::unavailable)?;
                 previous_release::outwait(awaits_readers, sealed.readers.values()).await;
                 encode(&sealed)
             }
-            WordCall::Read { epoch, reader } => {
+            WordCall::Read {
+                epoch,
+                reader,
+                trail,
+            } => {
+                control
+                    .require_same_history(&trail)
+                    .map_err(Status::failed_precondition)?;
                 let reader = control.reader(&caller, reader)?;
                 encode(&control.grant_read_lease(epoch, reader).await)
             }
@@ -331,6 +369,8 @@ impl Control {
             primary: agreed.primary.map(|id| (agreed.epoch, id)),
             candidacy,
             floor: Some(self.floor()),
+            trail: self.trail(),
+            unrecorded: self.unrecorded(),
             is_busy: tidegate_node::deadlines::workers_are_busy(),
             level: Level,
             pace: self.pace(),
@@ -401,6 +441,10 @@ impl Control {
         }
         SealedWord {
             readers: self.read_leases_left(),
+            trail: self.trail().since(u64::MAX),
+            is_foreign: holding
+                .as_ref()
+                .is_some_and(|it| self.is_foreign(it.reach.0)),
             floor: Some(self.floor()),
             candidacy: self.weigh_damage(holding.as_mut()),
             extent: self.named().map(|it| it.extent()),
@@ -439,7 +483,15 @@ impl Control {
         let wanted = Move {
             to: to.to_owned(),
             accepts_loss,
+            ends_stand_off: false,
         };
+        match self.stand_off() {
+            Some(why) => self.end_stand_off(why, wanted).await,
+            None => self.order_move(wanted).await,
+        }
+    }
+
+    pub(super) async fn order_move(&self, wanted: Move) -> Answer {
         let question = Question::Move(wanted.clone());
         self.order(&question, |answer| Wish::Move(wanted, answer))
             .await

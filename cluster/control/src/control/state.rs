@@ -77,6 +77,29 @@ pub struct Grant {
     pub ack: u64,
     /// How far it is.
     pub reach: (u64, u64),
+    /// The coordinator adds this when it proposes the grant. A log of an earlier release does not keep it.
+    #[serde(default)]
+    pub stamp: Option<Stamp>,
+}
+
+/// What the [trail](super::trail) keeps of a grant.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Stamp {
+    /// This is random, so that two histories differ even where they grant one epoch to one member.
+    pub nonce: u64,
+    /// What the epoch record will say.
+    pub loss: Loss,
+}
+
+/// What an epoch record says of acknowledged writes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Loss {
+    /// None is known to be lost.
+    None,
+    /// A rollback has lost some.
+    Recorded,
+    /// An operator has accepted any loss.
+    Accepted,
 }
 
 impl State {
@@ -200,6 +223,7 @@ mod tests {
             in_sync: in_sync.iter().copied().collect(),
             ack,
             reach: (0, 0),
+            stamp: None,
         };
         state.apply(&Command::Grant(grant)).unwrap();
         state
@@ -225,6 +249,7 @@ mod tests {
                 in_sync: BTreeSet::from([2]),
                 ack: 0,
                 reach: (0, 0),
+                stamp: None,
             })
         };
         assert!(state.apply(&grant(0, 4)).is_err(), "chosen before that");
@@ -271,6 +296,7 @@ mod tests {
                 in_sync: [member].into(),
                 ack: 1,
                 reach: (0, 0),
+                stamp: None,
             };
             state.apply(&Command::Grant(grant)).unwrap();
         };

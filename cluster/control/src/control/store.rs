@@ -7,7 +7,7 @@
 //! openraft ends for good at the first error. So a full disk is none: this member falls silent until
 //! there is space.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 use std::io::Cursor;
 use std::ops::RangeBounds;
@@ -24,10 +24,12 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
 use super::files::Files;
+use super::founding::Member;
 use super::lease_members::KnownList;
 use super::membership::Record;
-use super::quorum::MemberId;
+use super::quorum::{MemberId, Quorum};
 use super::state::{Command, State};
+use super::trail::Trail;
 
 openraft::declare_raft_types!(
     /// What the consensus is about.
@@ -80,6 +82,18 @@ pub(super) struct Agreed {
     pub applied: Option<LogId<MemberId>>,
     membership: StoredMembership<MemberId, Record>,
     pub state: State,
+    /// An earlier release drops the whole trail when it applies an entry, so a trail never has a gap.
+    #[serde(default)]
+    pub trail: Trail,
+}
+
+/// The data of a snapshot.
+#[derive(Serialize, Deserialize)]
+struct Image {
+    #[serde(flatten)]
+    state: State,
+    #[serde(default)]
+    trail: Trail,
 }
 
 /// Makes a snapshot of the state at one moment.
@@ -91,6 +105,13 @@ pub struct Copier {
 pub fn open(files: &Files) -> std::io::Result<(Log, Machine, watch::Receiver<State>)> {
     if let Some(adopted) = files.read::<Agreed>(ADOPTED)? {
         let (purged, entries) = (adopted.applied, BTreeMap::new());
+        // A member with an earlier vote could lead in a term below that of its log.
+        let vote: Option<Vote<MemberId>> = files.read("vote")?;
+        if let Some(leader) = purged.map(|it| it.leader_id)
+            && vote.is_none_or(|it| *it.leader_id() < leader)
+        {
+            files.replace("vote", &Vote::new(leader.term, leader.node_id))?;
+        }
         files.replace("log", &Entries { purged, entries })?;
         files.replace("state", &adopted)?;
         files.remove(ADOPTED)?;
@@ -120,7 +141,61 @@ impl Entries {
     }
 }
 
+impl Agreed {
+    pub fn members(&self) -> impl Iterator<Item = (MemberId, Member)> {
+        let nodes = self.membership.nodes();
+        nodes.map(|(id, record)| (*id, record.member.clone()))
+    }
+
+    pub fn quorum(&self) -> Quorum {
+        Quorum::new(self.membership.membership().get_joint_config().clone())
+    }
+
+    fn apply(&mut self, entry: Entry<Types>) -> Outcome {
+        self.applied = Some(entry.log_id);
+        match entry.payload {
+            EntryPayload::Blank => {}
+            EntryPayload::Normal(command) => {
+                self.state.apply(&command)?;
+                if let Command::Grant(grant) = &command {
+                    self.trail.note_grant(self.state.revision, grant);
+                }
+            }
+            EntryPayload::Membership(membership) => {
+                let before = self.ids();
+                self.state.members_changed();
+                self.membership = StoredMembership::new(Some(entry.log_id), membership);
+                let after = self.ids();
+                if after != before {
+                    let ids = after.0.iter().chain([&after.1]);
+                    let ids = ids.flat_map(|set| set.iter().chain([&0]));
+                    let digest =
+                        ids.fold(0, |sum, id| crc32c::crc32c_append(sum, &id.to_le_bytes()));
+                    self.trail
+                        .note_members(self.state.revision, digest, after.0 != before.0);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the sets of voters, and all members.
+    fn ids(&self) -> (Vec<BTreeSet<MemberId>>, BTreeSet<MemberId>) {
+        let all = self.membership.nodes().map(|(id, _)| *id);
+        (self.quorum().sets().to_vec(), all.collect())
+    }
+}
+
 impl Log {
+    /// Returns the trail that this state would have if the whole log were applied.
+    pub(super) fn trail_after(&self, mut agreed: Agreed) -> Trail {
+        let next = agreed.applied.map_or(0, |it| it.index + 1);
+        for (_, entry) in self.lock().entries.range(next..) {
+            agreed.apply(entry.clone()).ok();
+        }
+        agreed.trail
+    }
+
     pub(super) fn last_index(&self) -> Option<u64> {
         self.lock().last_id().map(|it| it.index)
     }
@@ -252,19 +327,7 @@ impl RaftStateMachine<Types> for Machine {
         I::IntoIter: OptionalSend,
     {
         let mut next = self.agreed.borrow().clone();
-        let mut outcomes = Vec::new();
-        for entry in entries {
-            next.applied = Some(entry.log_id);
-            outcomes.push(match entry.payload {
-                EntryPayload::Blank => Ok(()),
-                EntryPayload::Normal(command) => next.state.apply(&command),
-                EntryPayload::Membership(membership) => {
-                    next.state.members_changed();
-                    next.membership = StoredMembership::new(Some(entry.log_id), membership);
-                    Ok(())
-                }
-            });
-        }
+        let outcomes = entries.into_iter().map(|it| next.apply(it)).collect();
         self.adopt(next).await?;
         Ok(outcomes)
     }
@@ -285,12 +348,14 @@ impl RaftStateMachine<Types> for Machine {
         snapshot: Box<Cursor<Vec<u8>>>,
     ) -> Result<()> {
         self.known_list.forget();
-        let state = serde_json::from_slice(snapshot.get_ref());
-        let state = state.map_err(|e| failed(ErrorSubject::Snapshot(None), e.into()))?;
+        let image = serde_json::from_slice(snapshot.get_ref());
+        let Image { state, trail } =
+            image.map_err(|e| failed(ErrorSubject::Snapshot(None), e.into()))?;
         self.adopt(Agreed {
             applied: meta.last_log_id,
             membership: meta.last_membership.clone(),
             state,
+            trail,
         })
         .await
     }
@@ -307,7 +372,8 @@ impl RaftStateMachine<Types> for Machine {
 
 impl RaftSnapshotBuilder<Types> for Copier {
     async fn build_snapshot(&mut self) -> Result<Snapshot<Types>> {
-        let bytes = serde_json::to_vec(&self.agreed.state);
+        let (state, trail) = (self.agreed.state.clone(), self.agreed.trail.clone());
+        let bytes = serde_json::to_vec(&Image { state, trail });
         let bytes = bytes.map_err(|e| failed(ErrorSubject::Snapshot(None), e.into()))?;
         let applied = self.agreed.applied;
         Ok(Snapshot {
@@ -399,6 +465,7 @@ mod tests {
             in_sync: [1].into(),
             ack: 0,
             reach: (0, 0),
+            stamp: None,
         };
         let of = |index, payload| Entry {
             payload,
@@ -410,6 +477,19 @@ mod tests {
         let outcomes = machine.apply([changed, granted]).await.unwrap();
         assert!(outcomes[0].is_ok() && outcomes[1].is_err(), "{outcomes:?}");
         assert_eq!(state.borrow().primary, None);
+    }
+
+    #[test]
+    fn a_snapshot_with_a_trail_reads_as_a_bare_state_and_the_other_way_round() {
+        let (mut state, mut trail) = (State::default(), Trail::default());
+        (state.epoch, state.primary, state.in_sync) = (3, Some(u64::MAX), [u64::MAX].into());
+        trail.note_members(1, 7, true);
+        let bare = serde_json::to_vec(&state).unwrap();
+        let image = serde_json::to_vec(&Image { state, trail }).unwrap();
+        let read: Image = serde_json::from_slice(&bare).unwrap();
+        assert_eq!(read.state, serde_json::from_slice(&image).unwrap());
+        let whole: Image = serde_json::from_slice(&image).unwrap();
+        assert_eq!((read.trail.end(), whole.trail.end()), (0, 1));
     }
 
     #[tokio::test]

@@ -22,6 +22,7 @@ use super::Control;
 use super::absence::{Absences, Signs, is_expected};
 use super::ack_quorum::Asked;
 use super::assignment::Assignment;
+use super::disputes::stand_off_changes;
 use super::floor::Floor;
 use super::full_set::{FullSet, Seen};
 use super::in_sync::{Counting, LAG_MAX, Replica, Wish};
@@ -58,11 +59,13 @@ pub(super) async fn obey(control: Arc<Control>, stop: CancellationToken) -> Resu
     let mut removed = control.removed.subscribe();
     let mut moved = control.addresses.changes();
     let mut heard = control.heard.subscribe();
+    let mut dispute = control.disputes.state.subscribe();
     let mut done = (0, None, false);
     loop {
         heard.mark_unchanged();
+        let is_stand_off = control.stand_off().is_some();
         let agreed = control.latest();
-        let is_removed = *removed.borrow_and_update();
+        let is_removed = *removed.borrow_and_update() || control.withheld().is_some();
         let duty = (agreed.epoch, agreed.primary, is_removed);
         let other = |state: &State| state.epoch > agreed.epoch;
         let moved_on = async { state.wait_for(other).await.is_ok() };
@@ -70,6 +73,7 @@ pub(super) async fn obey(control: Arc<Control>, stop: CancellationToken) -> Resu
             () = control.obey_once(&agreed, is_removed), if duty != done => done = duty,
             _ = removed.changed() => {}
             _ = heard.changed() => {}
+            () = stand_off_changes(&mut dispute, is_stand_off) => {}
             // The primary may be found at another address.
             _ = moved.changed(), if agreed.primary != Some(control.id) => done = (0, None, is_removed),
             is_open = moved_on => if !is_open { stop.cancelled().await },
@@ -195,7 +199,13 @@ impl Control {
             // which everybody says how far it is.
             return;
         }
-        if !self.local_voter.take(epoch) {
+        // An epoch is opened once, also if this member has stood back in between.
+        let has_led = self
+            .led
+            .borrow()
+            .as_ref()
+            .is_some_and(|(of, _)| *of >= epoch);
+        if has_led || !self.local_voter.take(epoch) {
             return;
         }
         self.renew_once(&Silent::default(), None).await;
@@ -271,6 +281,7 @@ impl Control {
                 call: WordCall::Renew {
                     epoch,
                     listed: members.listed,
+                    trail: self.trail_for(*id),
                     floor: floor.clone(),
                 },
             };

@@ -16,6 +16,7 @@ use super::quorum::MemberId;
 use super::recovery::Intention;
 use super::state::Command;
 use super::store::Types;
+use super::trail::Trail;
 use super::voter::Listed;
 use crate::compaction::turns::Need;
 
@@ -26,6 +27,12 @@ pub struct Consensus {
     pub to: MemberId,
     /// What it is.
     pub call: ConsensusCall,
+    /// The sender's trail, as it would be if its whole log were applied.
+    #[serde(default)]
+    pub trail: Trail,
+    /// The revision up to which it is applied.
+    #[serde(default)]
+    pub applied: u64,
 }
 
 /// See openraft.
@@ -58,6 +65,9 @@ pub enum WordCall {
         epoch: u64,
         /// The list of members that it knows.
         listed: Listed,
+        /// The history that it is on.
+        #[serde(default)]
+        trail: Trail,
         /// How far writes were acknowledged.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         floor: Option<Floor>,
@@ -68,6 +78,9 @@ pub enum WordCall {
         epoch: u64,
         /// The member that asks, and its run.
         reader: (MemberId, u64),
+        /// The history that it is on. Another may have the same epoch and the same primary.
+        #[serde(default)]
+        trail: Trail,
     },
     /// A replica uses its read lease no more.
     Return {
@@ -81,6 +94,13 @@ pub enum WordCall {
     },
     /// Changes nothing. Answered with how far the member has come in the consensus.
     Lineage,
+    /// The same, from a member that has met another history. It is asked in return if that is the receiver's.
+    Contest {
+        /// Who asks, and where it is dialled.
+        from: (MemberId, Member),
+        /// The history that it is on.
+        trail: Trail,
+    },
     /// The member is about to be elected after a rollback.
     Loss {
         /// The epoch that it will begin.
@@ -95,6 +115,9 @@ pub enum WordCall {
         /// The member that asks, if it has found that no majority can dial it.
         #[serde(default)]
         cut_off: Option<MemberId>,
+        /// The revision at which the trail of the member that asks ends.
+        #[serde(default)]
+        trail_end: Option<u64>,
     },
     /// Promise this epoch, and say how far you are. Answered with [`SealedWord`].
     Seal {
@@ -106,6 +129,9 @@ pub enum WordCall {
         /// The coordinator waits for the read leases that the answer names. One of release 0.5.0 does not.
         #[serde(default)]
         awaits_readers: bool,
+        /// The history that the coordinator is on.
+        #[serde(default)]
+        trail: Trail,
     },
 }
 
@@ -161,6 +187,12 @@ pub struct Looked {
     /// Its runtime workers were late a short while ago.
     #[serde(default)]
     pub is_busy: bool,
+    /// The history that it is on.
+    #[serde(default)]
+    pub trail: Trail,
+    /// The acknowledged writes that it knows to be lost, while no epoch record states that.
+    #[serde(default)]
+    pub unrecorded: Option<String>,
 }
 
 impl Looked {
@@ -253,6 +285,12 @@ pub struct SealedWord {
     /// These members may hold a read lease of this one for so long.
     #[serde(default)]
     pub readers: BTreeMap<MemberId, Duration>,
+    /// The end of the history that it is on.
+    #[serde(default)]
+    pub trail: Trail,
+    /// Its data belongs to a history that has given way, so its epoch and position mean nothing on this one.
+    #[serde(default)]
+    pub is_foreign: bool,
 }
 
 /// Everything else.
@@ -324,6 +362,9 @@ pub struct Move {
     pub to: String,
     /// Whatever is lost by it.
     pub accepts_loss: bool,
+    /// The operator has chosen that node's history, which an epoch must record even if the node leads already.
+    #[serde(default)]
+    pub ends_stand_off: bool,
 }
 
 /// The refusal of a question that is for the coordinator.
@@ -349,6 +390,18 @@ pub struct Pace {
     pub store: Option<Duration>,
     /// The round trips from it to the other members.
     pub round_trips: BTreeMap<MemberId, Duration>,
+}
+
+/// Returns the part of a trail that a member needs, by its last answer. A silent member gets all of it.
+pub(super) fn trail_for(trail: &Trail, probes: &Probes, member: MemberId) -> Trail {
+    let looked = probes.get(&member).and_then(Option::as_ref);
+    // A member without a trail has nothing to compare.
+    let end = looked.map(|it| {
+        Some(it.trail.end())
+            .filter(|end| *end > 0)
+            .unwrap_or(u64::MAX)
+    });
+    trail.since(end.unwrap_or(0))
 }
 
 /// Gives `None` for a member that is silent or stores nothing.

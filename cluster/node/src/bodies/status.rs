@@ -224,6 +224,8 @@ pub struct Control {
 #[serde(default)]
 pub struct ProbedControl {
     pub no_primary: Option<String>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub stand_off: bool,
     pub failover_paused: bool,
     pub joining: Option<String>,
     pub awaits_decision: bool,

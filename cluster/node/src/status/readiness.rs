@@ -393,6 +393,9 @@ fn role(status: &NodeStatus, now: Instant) -> Outcome {
                 .to_owned(),
         );
     }
+    if let Some(why) = status.control.as_ref().and_then(|it| it.withheld.clone()) {
+        return Err(why);
+    }
     // An operator who replaces one node after the other waits for this, or loses the majority.
     if status.role != Role::Primary && has_former_self(status) {
         return Err(

@@ -87,6 +87,7 @@ fn a_member_that_came_back_empty_is_ready_when_its_former_self_has_gone() {
         status.control = Some(ControlStatus {
             epoch: 1,
             members,
+            withheld: None,
             lease: None,
             waits_for_only: None,
             asked: Default::default(),

@@ -373,10 +373,11 @@ impl World {
     fn grant(&mut self, by: MemberId, ballot: &Ballot, outcome: Outcome) {
         let (before, winner) = (self.latest.epoch, outcome.choice.grant.primary);
         if self.coordinator == by && !self.is_cut_off(by) {
-            self.commit(Command::Grant(outcome.choice.grant));
+            self.commit(Command::Grant(outcome.choice.grant.clone()));
         }
         if self.latest.epoch > before {
             self.account_for(ballot, winner, outcome.loss.is_some());
+            self.extend_trail(ballot, outcome);
         }
     }
 

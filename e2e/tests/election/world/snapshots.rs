@@ -4,6 +4,7 @@
 use tidegate_control::control::ballot::Ballot;
 use tidegate_control::control::floor::Outcome;
 use tidegate_control::control::quorum::MemberId;
+use tidegate_control::control::state::{Grant, Loss, Stamp};
 
 use super::{Flaw, Message, World};
 use crate::member::{Member, Row, Snapshot};
@@ -73,6 +74,26 @@ impl World {
             self.promoted = named.filter(|_| self.is_calm && why.contains("holds more"));
         }
         outcome
+    }
+
+    /// A member whose floor the trail drops stops following. While no disk has gone back, that must never happen.
+    pub(super) fn extend_trail(&mut self, ballot: &Ballot, outcome: Outcome) {
+        let loss = match (ballot.accepts_loss, outcome.loss) {
+            (true, _) => Loss::Accepted,
+            (false, Some(_)) => Loss::Recorded,
+            (false, None) => Loss::None,
+        };
+        let grant = Grant {
+            stamp: Some(Stamp { nonce: 0, loss }),
+            ..outcome.choice.grant
+        };
+        self.trail.note_grant(self.latest.revision, &grant);
+        for member in &self.members {
+            let memory = member.run.as_ref().map_or(&member.stored, |it| &it.memory);
+            if self.tally.gone_back == 0 && self.trail.drops(memory.floor.reach) {
+                self.problem = Some(format!("{} sees a loss without a rollback", member.id));
+            }
+        }
     }
 
     /// A grant may lose only writes that a snapshot has taken from some disk. If a member that answered had heard of
