@@ -12,6 +12,7 @@ mod overlap;
 mod overload;
 mod reach;
 mod recovery;
+mod rivals;
 mod roles;
 mod slow;
 mod snapshots;
