@@ -476,7 +476,7 @@ async fn a_replica_that_missed_the_enabling_does_not_ignore_the_header() -> Resu
     primary.kill()?;
     replica.kill()?;
     replica.spawn()?;
-    wait_rows(&replica.client(), 1).await?;
+    wait_rows(&replica.client().inspecting(), 1).await?;
     let answer = read().await?;
     ensure!(answer.0 == 503, "{answer:?}");
     Ok(())

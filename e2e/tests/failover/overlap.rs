@@ -12,7 +12,7 @@ use tidegate_e2e::node::{signal, tidegate};
 use tidegate_e2e::paths::contains;
 use tidegate_e2e::skipped::skip;
 use tidegate_e2e::waiting::Wait;
-use tidegate_e2e::{Node, Outcome};
+use tidegate_e2e::{Node, NodeOptions, Outcome};
 use tokio::task::JoinHandle;
 
 const MARK: &str = "the-row-of-the-held-commit";

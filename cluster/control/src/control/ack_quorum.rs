@@ -177,9 +177,9 @@ mod tests {
         let found = company(two, &all, &[replica(2, 9), away(3, 9, 3)]);
         assert_eq!(found, Some(vec![2]));
         let less = state(&[1], 1);
-        assert!(two.admits(&less), "or nothing is answered");
+        assert!(less.admits(two), "or nothing is answered");
         let less = state(&[1, 2], 1);
-        assert!(!two.admits(&less));
+        assert!(!less.admits(two));
         assert_eq!(company(two, &less, &[replica(2, 9), away(3, 9, 3)]), None);
         let found = company(two, &less, &[replica(2, 9), replica(3, 9)]);
         assert_eq!(found, Some(vec![2, 3]));
