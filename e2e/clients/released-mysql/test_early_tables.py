@@ -133,7 +133,7 @@ def a_copy_keeps_what_other_clients_made(stack):
     assert node.sqlite("SELECT name FROM fired") == order * 2
     assert node.mysql("SELECT count(*) FROM stamped") == [(4,)]
     assert node.mysql("INSERT INTO stamped (name) VALUES ('émile')")[0] == 1062
-    number, message = node.mysql("ALTER TABLE stamped MODIFY name VARCHAR(9) AFTER at")
+    number, message = node.mysql("ALTER TABLE stamped CHANGE at since DATETIME NULL FIRST")
     assert number == 1235, message
     assert "trigger 'b'" in message
 

@@ -215,6 +215,8 @@ async fn a_voter_without_a_primary_shows_its_rows_only_to_a_client_that_asks_for
     assert_eq!(wire.value("SELECT @@tidegate_freshness").await?, "auto");
     let refusal = wire.value(COUNT).await.expect_err("it has no lease");
     ensure!(format!("{refusal:#}").contains("`any`"), "{refusal:#}");
+    // That error closes the connection, so that a client goes to another node.
+    let mut wire = mysql(ports[voter]).await?;
     wire.run("SET tidegate_freshness = 'any'").await?;
     assert_eq!(wire.value(COUNT).await?, "1");
     Ok(())

@@ -63,7 +63,13 @@ async fn rotate(nodes: &mut [Node], rng: &mut Rng, round: u64) -> Result<()> {
         let client = next.client();
         move || {
             let client = client.clone();
-            async move { client.inspecting().execute("SELECT 1", &[]).await.is_acknowledged() }
+            async move {
+                client
+                    .inspecting()
+                    .execute("SELECT 1", &[])
+                    .await
+                    .is_acknowledged()
+            }
         }
     })
     .await?;

@@ -41,7 +41,9 @@ impl Follower {
             if !config.promise.needs_comparison() {
                 return true;
             }
-            match dial::describe(&url, config.node.as_str(), &config.settings).await {
+            // Members compare the epochs of their node. A database that has moved counts its own.
+            let node = url.split(dial::DATABASES_PATH).next().unwrap_or(&url);
+            match dial::describe(node, config.node.as_str(), &config.settings).await {
                 Ok(source) if source.is_open => {
                     let compared = config.promise.compared(source.history.epoch());
                     tokio::time::timeout(COMPARISON_MAX, compared).await.is_ok()

@@ -134,7 +134,7 @@ mod tests {
         let entry = |&(member, applied, connected): &(u64, u64, bool)| {
             let mut status = FollowerStatus::new(Seq::new(applied));
             (status.member, status.connected) = (member, connected);
-            (NodeId::new(&format!("n{member}")).unwrap(), status)
+            (NodeId::new(format!("n{member}")).unwrap(), status)
         };
         replicas.iter().map(entry).collect()
     }

@@ -16,11 +16,13 @@ const BODY_BYTES_MAX: usize = 4 << 20;
 /// The queries of views leave likewise when they exceed this size.
 const VIEW_BYTES_MAX: usize = 2 << 20;
 
+type Compiled = (Arc<Program>, Arc<Body>);
+
 /// The compiled bodies of one database.
 #[derive(Default)]
 pub(crate) struct Bodies {
     /// The key is the address of the program, which its entry keeps alive.
-    bodies: Mutex<Cache<usize, (Arc<Program>, Arc<Body>)>>,
+    bodies: Mutex<Cache<usize, Compiled>>,
     /// The key is the query of the view.
     views: Mutex<Cache<String, Arc<Uses>>>,
 }

@@ -436,3 +436,31 @@ async fn a_move_waits_for_a_compaction_without_pausing_clients() -> Result<()> {
     reading.close().await;
     shards.expect("shop", 1, 2).await
 }
+
+#[tokio::test]
+async fn a_former_primary_gives_up_its_own_commit_to_a_database_that_has_moved() -> Result<()> {
+    const INSERT: &str = "INSERT INTO t (v) VALUES (1)";
+    let mut shards = Shards::start(&[]).await?;
+    shards.create("shop", 0).await?;
+    let client = shards.relocate("shop", 1).await?;
+    run(&client, INSERT).await?;
+    let cluster = &mut shards.all[1];
+    let old = cluster.primary().await?;
+    let others = [(old + 1) % 3, (old + 2) % 3];
+    others.iter().try_for_each(|it| cluster.freeze(*it, true))?;
+    let impatient = client.with_patience(std::time::Duration::from_secs(1));
+    ensure!(!impatient.execute(INSERT, &[]).await.is_acknowledged());
+    cluster.nodes.iter_mut().try_for_each(Node::kill)?;
+    others
+        .iter()
+        .try_for_each(|it| cluster.nodes[*it].spawn())?;
+    let new = cluster.successor(Some(old)).await?;
+    let client = cluster.nodes[new].client().in_database("shop");
+    eventually(async || run(&client, "REPLACE INTO t VALUES (7, 7)").await).await?;
+    cluster.nodes[old].spawn()?;
+    cluster.wait_in_sync(new, 3).await?;
+    // Writes now need the former primary's copy.
+    cluster.nodes[3 - old - new].kill()?;
+    eventually(async || run(&client, "REPLACE INTO t VALUES (8, 8)").await).await?;
+    wait_rows(&cluster.nodes[old].client().in_database("shop"), 3).await
+}
