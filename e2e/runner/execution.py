@@ -54,6 +54,8 @@ def command(part: Part, out: Path) -> str:
         return part.run
     (out / "nextest.toml").write_text(f"profile.default.junit.path = {json.dumps(str(out / 'junit.xml'))}")
     options = [f"--tool-config-file=qualify:{out}/nextest.toml", f"--test-threads={part.threads * CORES}"]
+    wrapper = json.dumps([str(ROOT / "e2e/runner/own-directory")])
+    options += [f"--config=target.'cfg(all())'.runner={wrapper}"]
     options += ["--no-tests=fail", "--profile=long" if part.size == "large" else "--profile=default"]
     return f"{part.run}\n{shlex.join(nextest('run', part.rust) + options)}"
 

@@ -59,10 +59,10 @@ def wait_scrubbed(node: Node) -> None:
 
 
 @contextmanager
-def listed_pair() -> Iterator[tuple[Node, Node]]:
-    """Starts a primary and a replica that have default settings and list each other as peers."""
-    primary = Node("n1")
-    replica = Node("n2", "--role=replica", f"--peer=n1={primary.peer_url}")
+def listed_pair(*flags: str) -> Iterator[tuple[Node, Node]]:
+    """Starts a primary and a replica that have these flags and list each other as peers."""
+    primary = Node("n1", *flags)
+    replica = Node("n2", "--role=replica", f"--peer=n1={primary.peer_url}", *flags)
     primary.command.append(f"--peer=n2={replica.peer_url}")
     with primary, replica:
         wait_scrubbed(primary)

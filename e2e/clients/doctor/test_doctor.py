@@ -33,7 +33,6 @@ class DefaultPair(unittest.TestCase):
     def test_either_node_gives_the_findings_worst_first(self) -> None:
         expected = [
             "critical backup",
-            "critical copies",
             "warning tokens",
             "warning tls",
             "warning tls",
@@ -42,7 +41,7 @@ class DefaultPair(unittest.TestCase):
         for node in (self.primary, self.replica):
             found = review(node.url)
             self.assertEqual((found.exit_code, found.ranks()), (1, expected))
-            self.assertEqual(found.of("copies")[0]["nodes"], ["n1", "n2"])
+            self.assertEqual(found.of("backup")[0]["nodes"], ["n1", "n2"])
 
     def test_the_guide_shows_its_review(self) -> None:
         first, _ = guides.steps(
@@ -185,6 +184,12 @@ class Others(unittest.TestCase):
         ]:
             self.assertIn(remedy, " ".join(it["remedy"] for it in found.of(check)))
 
+    def test_asynchronous_replication_is_critical(self) -> None:
+        with listed_pair("--ack=0") as (primary, _):
+            found = review(primary.url)
+        self.assertIn("critical copies", found.ranks())
+        self.assertEqual(found.of("copies")[0]["nodes"], ["n1", "n2"])
+
     def test_an_unlisted_replica_is_unknown(self) -> None:
         with pair("--ack=1") as (primary, _):
             wait_for("the replica in the status", lambda: primary.status()["replicas"])
@@ -205,7 +210,7 @@ class Others(unittest.TestCase):
         self.assertEqual(found.body["incomplete"], [])
         self.assertEqual(found.body["cluster_id"], nodes[0].status()["cluster_id"])
         self.assertEqual(found.of("backup")[0]["nodes"], ["n1", "n2"])
-        self.assertIn("go_on", found.of("copies")[0]["remedy"])
+        self.assertIn("`auto`", found.of("copies")[0]["remedy"])
 
     def test_other_shards_are_unknown(self) -> None:
         with shards() as started:
