@@ -58,6 +58,15 @@ def example(words: str) -> str:
     return block
 
 
+def without_overrides(found):
+    """Removes what the released charts set instead of the daemon's defaults, and today's chart does not."""
+    for resource in found.values():
+        cluster = resource.get("settings", {}).get("cluster", {})
+        if cluster.get("mode") == "managed":
+            assert (cluster.pop("ack"), cluster.pop("ack_when_alone")) == (1, "go_on")
+    return found
+
+
 def meaning(manifests):
     """The resources by kind and name, with the settings of each StatefulSet in one place. Only the chart has Jobs."""
     found = resources(manifests)
@@ -188,11 +197,11 @@ class Chart(unittest.TestCase):
         config = "config: {backup: {retention: 1h}, node: {cpus: auto, memory: 1073741824}, unknown: {}}"
         for values in (EVERYTHING, OVERLAYS["pair-secured"]):
             before, after = (meaning(render(f"{values},image.tag=a", config, it)) for it in (released, reused))
-            self.assertEqual(before, after)
+            self.assertEqual(without_overrides(before), after)
         values = f"tidegate.{OPEN},tidegate.image.tag=a"
         before, after = (meaning(render(values, "", self.application(it), "live")) for it in (released, CHART))
         self.assertIn(("StatefulSet", "live"), after)
-        self.assertEqual(before, after)
+        self.assertEqual(without_overrides(before), after)
 
     def test_a_subchart_shares_no_name_or_selector_with_the_application(self) -> None:
         parent, values = self.application(CHART), "tidegate: {enabled: true, nameSuffix: db}"
