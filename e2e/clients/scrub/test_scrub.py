@@ -121,7 +121,9 @@ class Scrub(unittest.TestCase):
                     self.assertEqual(scrub(node)["new_checksums"], 0)
                     # Release 0.1.0 has stored a MySQL table that only an operator may convert.
                     alarms = ["early_tables"] if commit == "fcfe799" else []
-                    self.assertEqual(list(node.status()["alarms"]), alarms)
+                    # The pair's replica is not running.
+                    wait_for("the alarm", lambda: "copies" in node.status()["alarms"])
+                    self.assertEqual(sorted(node.status()["alarms"]), ["copies", *alarms])
 
     def test_another_daemon_or_one_without_sums_in_between_raises_no_alarm(self):
         with single_node() as node:
