@@ -13,7 +13,7 @@ ROOT = Path(__file__).resolve().parents[2]
 HEAD = """
 folders = { always = ["Cargo.lock"] }
 filters = {}
-lists = { slow = [], tools = ["e2e/qualify", "e2e/runner/__main__.py", "e2e/runner/completeness.py"] }
+lists = { slow = [], tools = ["e2e/qualify", "e2e/runner/__main__.py", "e2e/runner/completeness.py", "e2e/runner/own-directory"] }
 """
 
 

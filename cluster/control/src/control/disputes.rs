@@ -9,8 +9,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use parking_lot::Mutex;
-use tokio::sync::{Notify, watch};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
@@ -18,6 +16,7 @@ use super::contest::{Claim, Verdict};
 use super::forks::Lineage;
 use super::founding::Member;
 use super::quorum::MemberId;
+use super::rivalry::{Addressees, BEHIND, Dispute};
 use super::trail::Trail;
 use super::wire::{Answer, Move, Word, WordCall, trail_for};
 use super::{ANSWER_MAX, Control, MOVE_MAX};
@@ -26,30 +25,6 @@ use super::{ANSWER_MAX, Control, MOVE_MAX};
 const SILENCE_MAX: Duration = Duration::from_secs(5);
 /// So many members of other histories may wait to be asked. Further ones are dropped, and call again.
 const CALLERS_MAX: usize = 16;
-
-type Addressees = BTreeMap<MemberId, Member>;
-
-/// What a member knows of other histories than its own.
-#[derive(Default)]
-pub(super) struct Disputes {
-    pub state: watch::Sender<Dispute>,
-    pub is_chosen: AtomicBool,
-    suspected: Notify,
-    /// These have called from another history, and this member's list may lack them.
-    callers: Mutex<Addressees>,
-}
-
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) enum Dispute {
-    #[default]
-    None,
-    /// No verdict is known yet. The primary goes on, but no other is elected.
-    Open,
-    /// The members of the other history have yet to give way.
-    Won,
-    /// This member neither leads, nor follows, nor supports a primary. The text names both histories.
-    StandOff(String),
-}
 
 /// An operator's choice lasts only as long as the command.
 struct Choosing<'a>(&'a AtomicBool);
@@ -250,15 +225,6 @@ impl Control {
         });
     }
 }
-
-/// Ends when a stand-off has begun, or when the present one is over.
-pub(super) async fn stand_off_changes(state: &mut watch::Receiver<Dispute>, is_present: bool) {
-    let has_changed = |it: &Dispute| matches!(it, Dispute::StandOff(_)) != is_present;
-    state.wait_for(has_changed).await.ok();
-}
-
-/// A coordinator elects nobody for this reason, until it has caught up.
-pub(super) const BEHIND: &str = "another member knows of later decisions than the coordinator";
 
 /// Names both histories of a stand-off, and the ways to end it.
 fn describe(

@@ -89,6 +89,15 @@ enum Step {
 const STEPS: [Step; 4] = [Step::Write, Step::Sync, Step::Rename, Step::SyncDirectory];
 
 impl Files {
+    /// Returns the stored floor. A floor is no promise, so a member starts without one that it cannot read.
+    pub(super) fn floor(&self) -> super::floor::Floor {
+        let stored = self.read(FLOOR).unwrap_or_else(|error| {
+            tracing::warn!(cause = %error.kind(), "control/floor cannot be read; the primary will send it again");
+            None
+        });
+        stored.unwrap_or_default()
+    }
+
     /// Those of a data directory; makes the directories if they are not there.
     pub fn open(data_dir: &Path) -> Result<Self> {
         let dir = data_dir.join(CONTROL_DIR);

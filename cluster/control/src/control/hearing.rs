@@ -8,11 +8,11 @@ use tokio::runtime::Handle;
 use tokio::task::JoinSet;
 
 use super::ballot::{Ballot, Sealed};
-use super::disputes::BEHIND;
 use super::floor::{Evidence, Floor, Outcome, Report};
 use super::members::Members;
 use super::preference::Candidacy;
 use super::quorum::MemberId;
+use super::rivalry::BEHIND;
 use super::state::Grant;
 use super::trail::Trail;
 use super::wire::{SealedWord, Word, WordCall};

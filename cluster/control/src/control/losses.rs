@@ -6,39 +6,12 @@
 
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
 use tidegate_replica::ids::Epoch;
 
 use super::Control;
-use super::files::{FLOOR, Files};
+use super::rivalry::YIELDED;
 use super::store::{self, Agreed};
 use super::trail::Trail;
-
-/// The name of the file that holds a [`Yielded`].
-pub(super) const YIELDED: &str = "yielded";
-
-/// A member stores this from when its history gives way until it has rejoined the other.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub(super) struct Yielded {
-    /// Its data and its floor belong to the former history while they are of an earlier epoch than this.
-    rejoins_in: u64,
-    /// What is lost, and the epoch after which a record must state it.
-    loss: Option<(String, u64)>,
-}
-
-impl Yielded {
-    /// Reads the file, and removes a floor of the former history.
-    pub(super) fn read(files: &Files) -> std::io::Result<Option<Self>> {
-        let yielded: Option<Self> = files.read(YIELDED)?;
-        if yielded
-            .as_ref()
-            .is_some_and(|it| super::stored_floor(files).epoch < it.rejoins_in)
-        {
-            files.remove(FLOOR)?;
-        }
-        Ok(yielded)
-    }
-}
 
 impl Control {
     /// Leaves this member's history for that of `winner`. No member of either has seen a later epoch than `highest`.

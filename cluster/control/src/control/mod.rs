@@ -66,6 +66,7 @@ pub mod recovery;
 mod replica;
 mod reporting;
 mod returning;
+mod rivalry;
 mod runtime;
 pub mod service;
 pub mod state;
@@ -186,8 +187,8 @@ pub struct Control {
     has_left: watch::Sender<bool>,
     log: store::Log,
     applied: watch::Receiver<store::Agreed>,
-    disputes: disputes::Disputes,
-    yielded: Mutex<Option<losses::Yielded>>,
+    disputes: rivalry::Disputes,
+    yielded: Mutex<Option<rivalry::Yielded>>,
     /// One order to leave is stored at a time.
     leaving: tokio::sync::Mutex<()>,
     /// The latest epoch for which an operator has accepted a loss.
@@ -273,7 +274,7 @@ impl Control {
             applied: applied.clone(),
             lease: terms.lease,
         };
-        let yielded = losses::Yielded::read(&files).map_err(control_error)?;
+        let yielded = rivalry::Yielded::read(&files).map_err(control_error)?;
         let outranked_by: Option<u64> = files.read(recovery::OUTRANKED).map_err(control_error)?;
         let raft = Raft::new(
             identity.id,
@@ -295,7 +296,7 @@ impl Control {
             started: Instant::now(),
             addresses,
             rollback: watch::Sender::default(),
-            floor: Mutex::new(stored_floor(&files)),
+            floor: Mutex::new(files.floor()),
             syncs_commits: config.sql.synchronous == Synchronous::Full,
             files,
             raft,
@@ -317,7 +318,7 @@ impl Control {
             has_left: watch::Sender::new(false),
             log,
             applied,
-            disputes: disputes::Disputes::default(),
+            disputes: rivalry::Disputes::default(),
             yielded: Mutex::new(yielded),
             leaving: tokio::sync::Mutex::default(),
             loss_accepted: watch::Sender::new(0),
@@ -501,15 +502,6 @@ fn identity(files: &Files, name: &str) -> Result<Identity, Error> {
     };
     files.replace("member", &made).map_err(control_error)?;
     Ok(made)
-}
-
-/// A floor is no promise, so a member starts without one that it cannot read.
-fn stored_floor(files: &Files) -> floor::Floor {
-    let stored = files.read(files::FLOOR).unwrap_or_else(|error| {
-        tracing::warn!(cause = %error.kind(), "control/floor cannot be read; the primary will send it again");
-        None
-    });
-    stored.unwrap_or_default()
 }
 
 /// A member's word about what it holds is worth something only while it has its database.

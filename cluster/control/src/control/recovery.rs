@@ -90,7 +90,7 @@ impl Outset {
                 // The id goes last: until then a start begins here again.
                 for name in [
                     store::ADOPTED,
-                    super::losses::YIELDED,
+                    super::rivalry::YIELDED,
                     "log",
                     "state",
                     "vote",

@@ -22,11 +22,11 @@ use super::Control;
 use super::absence::{Absences, Signs, is_expected};
 use super::ack_quorum::Asked;
 use super::assignment::Assignment;
-use super::disputes::stand_off_changes;
 use super::floor::Floor;
 use super::full_set::{FullSet, Seen};
 use super::in_sync::{Counting, LAG_MAX, Replica, Wish};
 use super::quorum::MemberId;
+use super::rivalry::stand_off_changes;
 use super::state::{Command, InSync, State};
 use super::wire::{Word, WordCall};
 
