@@ -17,7 +17,8 @@ impl Asked {
         Self::by(cluster.ack, cluster.goes_on, data_members)
     }
 
-    fn by(ack: Option<u64>, goes_on: Option<bool>, data_members: usize) -> Self {
+    /// Does the same with the values of the two settings, where `None` stands for `auto`.
+    pub fn by(ack: Option<u64>, goes_on: Option<bool>, data_members: usize) -> Self {
         let (ack, goes_on) = match (ack, data_members) {
             (Some(ack), _) => (ack, goes_on.unwrap_or(false)),
             // A lone survivor asks for the replica that it lacks, and so raises the alarm.

@@ -31,7 +31,7 @@ impl Site {
     /// Starts a trio whose table `t` is empty.
     async fn new(flags: &[&str]) -> Result<Self> {
         let dir = tidegate_e2e::scratch()?;
-        let flags = [flags, &["--ack=1", "--lease=2s"]].concat();
+        let flags = [flags, &["--lease=2s"]].concat();
         let cluster = Managed::start(dir.path(), &["n1", "n2", "n3"], &flags).await?;
         let mut site = Self { cluster, dir };
         site.cluster.wait_ready().await?;
@@ -90,9 +90,7 @@ impl Site {
         site.kill(&[N3])?;
         let mut n4 = NodeOptions::primary("n4", &site.dir.path().join("n4"))?;
         n4.role = "data".to_owned();
-        n4.extra = ["--mode=managed", "--ack=1", "--lease=2s"]
-            .map(str::to_owned)
-            .into();
+        n4.extra = ["--mode=managed", "--lease=2s"].map(str::to_owned).into();
         n4.know(&[N1, N2].map(|it| site.cluster.nodes[it].options()));
         let url = n4.peer_url();
         site.cluster.nodes.push(Node::start(n4)?);

@@ -199,7 +199,13 @@ async fn a_primary_that_was_replaced_refuses_writes_and_follows_when_it_starts_a
     second.wait_ready(READY_LIMIT).await?;
     wait_state(first, "fenced").await?;
     refused(first, &["n1 was replaced", "n2 is the primary in epoch 2"]).await?;
-    ensure!(count(first).await? == 0);
+    let old = first.client().execute("SELECT * FROM t", &[]).await;
+    ensure!(
+        matches!(&old, Outcome::Failed(code, text) if code == "TIDEGATE_FENCED" && text.contains("`any`")),
+        "{old:?}"
+    );
+    let asks_for_any = first.client().with_freshness("any");
+    asks_for_any.execute("SELECT * FROM t", &[]).await.rows()?;
     // The third one moves by itself, and what is written there reaches the new primary.
     third.wait_ready(READY_LIMIT).await?;
     run(second, "INSERT INTO t VALUES (1)").await?;

@@ -28,7 +28,7 @@ const JOINING_LAG_MAX: Duration = Duration::from_secs(5);
 const REIGN_MIN: Duration = Duration::from_secs(1);
 
 /// Counts the members that hold data and may become the primary. One whose disk was replaced has two records for a while.
-pub(super) fn data_members(records: &Records) -> usize {
+pub fn data_members(records: &Records) -> usize {
     let may_lead = records
         .values()
         .filter(|it| !it.member.is_witness && !it.never_primary);
@@ -79,11 +79,20 @@ impl State {
         if asked.goes_on && ((near.len() + joining) as u64) < self.ack {
             return (led_for > AWAY_MAX).then_some(near);
         }
-        let level = replicas.iter().filter(|r| r.is_level(self));
-        let level: BTreeSet<_> = level.map(|r| r.member).collect();
+        let level = self.level(replicas);
         let possible = asked.ack.min(level.len() as u64);
         // An epoch that does not go on waits for the whole number, so writes would stop with fewer.
         (possible > self.ack && (asked.goes_on || possible == asked.ack)).then_some(level)
+    }
+
+    /// Returns the replicas that are level, if they are as many as a write of this epoch waits for.
+    pub(super) fn successors(&self, replicas: &[Replica]) -> Option<BTreeSet<MemberId>> {
+        Some(self.level(replicas)).filter(|it| it.len() as u64 >= self.ack)
+    }
+
+    fn level(&self, replicas: &[Replica]) -> BTreeSet<MemberId> {
+        let level = replicas.iter().filter(|r| r.is_level(self));
+        level.map(|r| r.member).collect()
     }
 }
 

@@ -277,12 +277,8 @@ impl Coordinator {
 
     /// Returns the losses that members have described while this epoch was the latest.
     fn unrecorded(&self, epoch: u64) -> Option<String> {
-        let losses = self
-            .unrecorded
-            .1
-            .iter()
-            .filter(|_| self.unrecorded.0 == epoch);
-        losses.cloned().reduce(|a, b| format!("{a}; {b}"))
+        let (of, losses) = &self.unrecorded;
+        (*of == epoch && !losses.is_empty()).then(|| Vec::from_iter(losses.clone()).join("; "))
     }
 
     /// The same question to every other member; the answers come as they come.
@@ -471,13 +467,11 @@ impl Coordinator {
         if let Some(only) = only.filter(|only| *only != grant.primary) {
             return Err(paused(members, only));
         }
-        let losses = outcome
-            .loss
-            .into_iter()
-            .chain(self.unrecorded(ballot.state.epoch));
+        let mut losses = Vec::from_iter(outcome.loss);
+        losses.extend(self.unrecorded(ballot.state.epoch));
         let mut loss = Loss::None;
-        if let Some(text) = losses.reduce(|a, b| format!("{a}; {b}")) {
-            hearing.tell_loss(control, members, &grant, text).await?;
+        if !losses.is_empty() {
+            (hearing.tell_loss(control, members, &grant, losses.join("; "))).await?;
             loss = Loss::Recorded;
         }
         if ballot.accepts_loss {

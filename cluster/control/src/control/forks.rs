@@ -15,7 +15,7 @@ use tokio_util::sync::CancellationToken;
 use super::quorum::MemberId;
 use super::store::{self, ADOPTED, Agreed};
 use super::trail::Trail;
-use super::wire::{ConsensusCall, Word, WordCall};
+use super::wire::{ConsensusCall, WordCall};
 use super::{ANSWER_MAX, Control};
 
 /// How far a member has come in the consensus.
@@ -151,10 +151,7 @@ impl Control {
     }
 
     async fn lineage_of(&self, to: MemberId) -> Option<Lineage> {
-        let url = self.url(&self.records().get(&to)?.member);
-        let call = WordCall::Lineage;
-        let word = Word { to, call };
-        self.parts.links.ask(&url, &word, ANSWER_MAX).await.ok()
+        self.ask_member(to, WordCall::Lineage, ANSWER_MAX).await
     }
 
     /// Has the node start again from this state.

@@ -48,7 +48,8 @@ pub struct Counting {
     away_max: Duration,
     /// How long an election takes at the measured pace. Nobody leaves for a shorter absence.
     pub(super) election: Duration,
-    pub(super) asked: Asked,
+    /// This changes with the members if `cluster.ack` is `auto`.
+    pub asked: Asked,
 }
 
 /// A member that is not counted until it is decided whether it leaves.

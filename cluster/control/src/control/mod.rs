@@ -468,6 +468,18 @@ impl Control {
         outcome.map(|()| String::new())
     }
 
+    /// Returns `None` if the member is unknown or does not answer.
+    async fn ask_member<A: serde::de::DeserializeOwned>(
+        &self,
+        to: MemberId,
+        call: wire::WordCall,
+        deadline: Duration,
+    ) -> Option<A> {
+        let url = self.url(&self.records().get(&to)?.member);
+        let word = wire::Word { to, call };
+        self.parts.links.ask(&url, &word, deadline).await.ok()
+    }
+
     /// Asks the leader of the consensus, which is another node.
     async fn ask_leader(&self, question: &Question, deadline: Duration) -> Answer {
         let leader = self.raft.metrics().borrow().current_leader;

@@ -81,8 +81,10 @@ impl Way {
         A: DeserializeOwned,
         E: std::error::Error + Serialize + DeserializeOwned,
     {
-        let agreed = self.network.applied.borrow().clone();
-        let (applied, trail) = (agreed.state.revision, self.network.log.trail_after(agreed));
+        let (applied, trail) = {
+            let agreed = self.network.applied.borrow();
+            (agreed.state.revision, self.network.log.trail_after(&agreed))
+        };
         let body = Consensus {
             to: self.to,
             call,

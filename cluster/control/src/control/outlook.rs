@@ -16,6 +16,8 @@ struct Outlook {
     lease: Duration,
     primary: MemberId,
     in_sync: BTreeSet<MemberId>,
+    /// An election must hear so many members of the in-sync set.
+    seals_needed: usize,
     has_coordinator: bool,
     quorum: Quorum,
     records: Records,
@@ -41,6 +43,7 @@ impl Control {
         let outlook = agreed.primary.map(|primary| Outlook {
             lease: self.terms.lease,
             primary,
+            seals_needed: agreed.holders()[0].seals_needed(),
             in_sync: agreed.in_sync,
             has_coordinator,
             quorum: self.quorum(),
@@ -93,6 +96,13 @@ impl Outlook {
             .any(|id| may_lead(id) && self.in_sync.contains(id))
         {
             return Some("no working replica is in sync".to_owned());
+        }
+        let working = able.intersection(&self.in_sync).count();
+        if working < self.seals_needed {
+            return Some(format!(
+                "an election must hear {} of the in-sync replicas, and only {working} would answer",
+                self.seals_needed
+            ));
         }
         (!self.has_coordinator).then(|| "the members have no coordinator".to_owned())
     }
@@ -165,6 +175,7 @@ mod tests {
             lease: Duration::from_millis(1500),
             primary: 1,
             in_sync: (1..=size).collect(),
+            seals_needed: 1,
             has_coordinator: true,
             quorum: Quorum::new(vec![(1..=size).collect()]),
             records: (1..=size).map(record).collect(),
@@ -189,6 +200,7 @@ mod tests {
         says("a round trip from n2", |it| *it = cluster(3, 1, 600));
         says("n3 does not answer", |it| drop(it.probes.insert(3, None)));
         says("in sync", |it| it.in_sync = [1].into());
+        says("must hear 3", |it| it.seals_needed = 3);
         says("no coordinator", |it| it.has_coordinator = false);
         says("n2 cannot reach n3", |it| {
             answer(it, 2).unreached.insert(3);

@@ -16,7 +16,7 @@ use tonic::Status;
 
 use super::Control;
 use super::quorum::MemberId;
-use super::wire::{ReadGrant, Word, WordCall};
+use super::wire::{ReadGrant, WordCall};
 
 /// A holder asks so many times within one lease.
 const RENEWALS: u32 = 4;
@@ -123,9 +123,7 @@ impl Control {
         deadline: Duration,
     ) -> Option<A> {
         let to = self.latest().primary.filter(|it| *it != self.id)?;
-        let url = self.url(&self.records().get(&to)?.member);
-        let word = Word { to, call };
-        self.parts.links.ask(&url, &word, deadline).await.ok()
+        self.ask_member(to, call, deadline).await
     }
 
     /// Returns the reader that a call names, if the caller is that member.

@@ -188,12 +188,13 @@ impl Agreed {
 
 impl Log {
     /// Returns the trail that this state would have if the whole log were applied.
-    pub(super) fn trail_after(&self, mut agreed: Agreed) -> Trail {
+    pub(super) fn trail_after(&self, agreed: &Agreed) -> Trail {
         let next = agreed.applied.map_or(0, |it| it.index + 1);
+        let mut agreed = std::borrow::Cow::Borrowed(agreed);
         for (_, entry) in self.lock().entries.range(next..) {
-            agreed.apply(entry.clone()).ok();
+            agreed.to_mut().apply(entry.clone()).ok();
         }
-        agreed.trail
+        agreed.trail.clone()
     }
 
     pub(super) fn last_index(&self) -> Option<u64> {

@@ -398,12 +398,26 @@ impl Control {
             });
             let mut blamed = seen.clone();
             blamed.retain(|it| state.ack == 0 || !self.may_have_delayed(it));
+            // As in `default`, a write waits for a member no longer than that member's read lease lasts.
+            let readers = self.parts.followers.read_leases_left();
+            for it in blamed.iter_mut().filter(|_| state.ack > 0) {
+                it.is_unfit |= it.delay > self.terms.reading() && !readers.contains_key(&it.member);
+            }
             if let Some(member) = full.worst(state, &blamed) {
                 counting.dismiss(state, &joinable, engine.held(), member);
             }
             undecided = full.undecided().map(Wish::Join);
         }
         self.judge_absences(reign, &mut company, &seen.unwrap_or_default());
+        // A former member never returns, and an election would wait for it if its successor joined beside it. So it
+        // leaves at once, or else a new epoch begins with the successors.
+        let former = (state.in_sync.iter()).find(|it| !members.all.contains_key(it));
+        let needs_successors = former.is_some_and(|it| state.check_leave(*it).is_err());
+        if needs_successors {
+            joinable.retain(|it| state.in_sync.contains(&it.member));
+        } else if let Some(&former) = former {
+            counting.dismiss(state, &joinable, engine.held(), former);
+        }
         // With `ack = 0` the set bounds what a failover loses, so no silence is excused.
         if state.ack > 0 && deadlines::workers_are_busy() {
             excuse(&mut joinable, &company);
@@ -413,7 +427,12 @@ impl Control {
         let (member, joins) = match wish.or(undecided) {
             None => {
                 drop(engine);
-                return self.look_for_company(state, asked, reign, &company).await;
+                let successors = state.successors(&company).filter(|_| needs_successors);
+                let company = state.company(asked, &company, reign.since.elapsed());
+                if let Some(company) = company.or(successors) {
+                    self.ask_for_epoch(state, reign, company).await;
+                }
+                return;
             }
             Some(Wish::Join(member)) => (member, true),
             Some(Wish::Leave(member)) => (member, false),
@@ -508,23 +527,15 @@ impl Control {
         }
     }
 
-    /// Asks for an epoch in which writes wait for those that are there.
-    async fn look_for_company(
-        &self,
-        state: &State,
-        asked: Asked,
-        reign: &mut Reign,
-        replicas: &[Replica],
-    ) {
-        let now = Instant::now();
-        let company = state.company(asked, replicas, reign.since.elapsed());
-        let Some(company) = company.filter(|_| now >= reign.next_count) else {
+    /// Asks for an epoch in which writes wait for these replicas.
+    async fn ask_for_epoch(&self, state: &State, reign: &mut Reign, company: BTreeSet<MemberId>) {
+        if Instant::now() < reign.next_count {
             return;
-        };
+        }
         tracing::info!(
             epoch = state.epoch,
             replicas = company.len(),
-            "writes will wait for another number of replicas"
+            "writes will wait for other replicas"
         );
         if let Err(why) = self.count_on(state.epoch, company).await {
             tracing::warn!("no epoch could be started for the available replicas: {why}");

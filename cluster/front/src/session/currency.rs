@@ -1,11 +1,11 @@
-//! Whether a replica may answer a read from its own copy without asking its primary.
+//! Whether a node may answer a read from its own copy without asking the primary.
 
 use std::time::Duration;
 
 use tidegate_engine::exits::{Condition, Purpose, Ruling};
 use tidegate_engine::{Freshness, Lease, Role};
 use tidegate_node::exits;
-use tidegate_node::status::{NodeStatus, State, StatusReceiver};
+use tidegate_node::status::{self, NodeStatus, State, StatusReceiver};
 
 use super::Forwarder;
 
@@ -23,7 +23,7 @@ pub struct Currency {
     pub node: StatusReceiver,
 }
 
-/// Why a replica must ask its primary before it answers a read.
+/// Why a node must ask the primary before it answers a read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Doubt {
     /// Its copy may lack an acknowledged write.
@@ -52,7 +52,7 @@ impl Forwarder {
     /// Returns why a read that begins now, and asks for this level, cannot rely on this node alone.
     pub(super) fn doubt(&self, level: Freshness) -> Option<Doubt> {
         if !self.is_needed() {
-            return None;
+            return (level.is_auto() && self.rival().is_some()).then_some(Doubt::Old);
         }
         if let Some(condition) = self.unfit() {
             return Some(Doubt::Unfit(condition));
@@ -66,6 +66,13 @@ impl Forwarder {
             Some(engine) => !engine.options().lease.is_valid(),
             None => self.doubt(level).is_some() || self.engine.is_behind(),
         }
+    }
+
+    /// Describes another history that this primary knows of, and that may have writes which it lacks.
+    pub(super) fn rival(&self) -> Option<String> {
+        let node = self.currency.node.borrow();
+        let has_one = matches!(node.state, State::Fenced | State::ConfigConflict);
+        (has_one && node.role == status::Role::Primary).then(|| node.detail.clone())
     }
 
     /// Returns what is wrong with the rows of a replica's `default`. A named database has checks of its own.

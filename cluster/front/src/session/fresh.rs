@@ -57,7 +57,7 @@ impl Wish {
     /// Tells the client of a read that has found no primary why this node has not answered by itself.
     pub(super) fn explain(&self, mut error: WireError) -> WireError {
         if let Some(doubt) = self.doubt.filter(|_| self.is_read)
-            && error.code == ErrorCode::NotReady
+            && matches!(error.code, ErrorCode::NotReady | ErrorCode::Fenced)
         {
             error.message = format!("{}. {}", error.message, doubt.advice());
         }
@@ -143,6 +143,12 @@ impl Session {
                     Freshness::WithinMs(ms),
                 ) if is_outside => {
                     self.wish.is_read = true;
+                    if let (Some(_), Some(way)) = (self.wish.doubt, &self.forwarder)
+                        && let Some(rival) = way.rival()
+                    {
+                        let refusal = WireError::new(ErrorCode::Fenced, rival);
+                        return Err(self.wish.explain(refusal));
+                    }
                     self.wish.is_met_here =
                         Box::pin(self.catch_up(Duration::from_millis(ms.into()))).await?;
                 }
