@@ -20,8 +20,8 @@ pub trait OnDemand: Send + Sync {
 
     /// See [`EngineSlot::is_behind`].
     fn is_behind(&self) -> bool;
-    /// See [`EngineSlot::abstains`].
-    fn abstains(&self) -> bool;
+    /// See [`EngineSlot::is_outside_lease`].
+    fn is_outside_lease(&self) -> bool;
     /// See [`EngineSlot::tenant`].
     fn tenant(&self) -> &Arc<Tenant>;
 
@@ -136,9 +136,10 @@ impl EngineSlot {
                 .is_some_and(|opener| opener.is_behind())
     }
 
-    /// Returns whether the primary may acknowledge writes to this named database without this copy (ADR 377).
-    pub fn abstains(&self) -> bool {
-        self.on_demand.as_ref().is_some_and(|it| it.abstains())
+    /// Returns whether the node's read lease says nothing of this copy of a named database. The copy abstains (ADR 377),
+    /// or its name may belong to another database by now.
+    pub fn is_outside_lease(&self) -> bool {
+        (self.on_demand.as_ref()).is_some_and(|it| it.is_outside_lease())
     }
 
     /// The open engine. Do not keep it.

@@ -117,6 +117,11 @@ async fn an_emptied_primary_waits_for_the_replica_that_has_the_data() -> Result<
     let follows = async || status(&client, "role").await == "replica";
     first.wait_for("to follow", LIMIT, follows).await?;
     wait_state(&mut second, "catching_up").await?;
+    // With a copy of the replica's rows, the emptied node would vouch for them as the old primary.
+    let is_refused = async || client.readyz_verbose().await.contains("has lost commits");
+    first.wait_for("a refusal", LIMIT, is_refused).await?;
+    let (code, said) = tidegate_e2e::listed::order(&second, "promote", &[]).await?;
+    ensure!(code == 1 && said.contains("the loss is unknown"), "{said}");
     promote(&second, &["--accept-loss", "any"]).await?;
     wait_count(&mut first, 1).await
 }

@@ -125,6 +125,51 @@ async fn each_voter_reads_every_acknowledged_write_over_both_protocols() -> Resu
 }
 
 #[tokio::test]
+async fn a_voter_that_has_slept_through_a_drop_shows_no_row_of_the_dropped_database() -> Result<()>
+{
+    let dir = tidegate_e2e::scratch()?;
+    let (cluster, primary, ports) = managed(dir.path(), &TRIO, &[]).await?;
+    let (voter, client) = ((primary + 1) % 3, cluster.nodes[primary].client());
+    let (url, shop) = (client.url(), client.in_database("shop"));
+    let insist = async |order: &[&str]| {
+        let command = [order, &["--url", &url]].concat();
+        let is_done = async || tidegate(&command, LIMIT).await.is_ok_and(|it| it.0 == 0);
+        Wait::new(order.join(" ")).until(is_done).await
+    };
+    let create = async |table: &str| {
+        insist(&["db", "create", "shop"]).await?;
+        let is_done = async || shop.execute(table, &[]).await.is_acknowledged();
+        Wait::new(table).until(is_done).await
+    };
+    insist(&["db", "enable"]).await?;
+    create("CREATE TABLE IF NOT EXISTS t AS SELECT 1 AS a").await?;
+    let (sleeper, mut wire) = (
+        cluster.nodes[voter].client().in_database("shop"),
+        mysql(ports[voter]).await?,
+    );
+    Wait::new("the row")
+        .until(async || matches!(rows(&sleeper).await, Ok(Some(1))))
+        .await?;
+    wire.run("USE shop").await?;
+    assert_eq!(wire.value(COUNT).await?, "1");
+
+    cluster.freeze(voter, true)?;
+    insist(&["db", "drop", "shop"]).await?;
+    create("CREATE TABLE IF NOT EXISTS t (a)").await?;
+    let thaw = async {
+        tokio::time::sleep(Duration::from_millis(300)).await;
+        cluster.freeze(voter, false)
+    };
+    let (over_http, over_mysql, thawed) = tokio::join!(rows(&sleeper), wire.value(COUNT), thaw);
+    ensure!(!matches!(over_http, Ok(Some(1))), "an old row over HTTP");
+    ensure!(
+        !over_mysql.is_ok_and(|it| it == "1"),
+        "an old row over MySQL"
+    );
+    thawed
+}
+
+#[tokio::test]
 async fn a_voter_reads_its_own_copy_and_a_write_waits_for_it_while_its_lease_lasts() -> Result<()> {
     let dir = tidegate_e2e::scratch()?;
     let flags = ["--lease=4s", "--ack-timeout=30s"];

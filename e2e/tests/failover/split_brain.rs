@@ -77,7 +77,7 @@ async fn of_two_empty_nodes_told_to_lead_one_follows() -> Result<()> {
 }
 
 #[tokio::test]
-async fn two_primaries_that_meet_both_refuse_writes_and_go_on_reading() -> Result<()> {
+async fn two_primaries_that_meet_both_refuse_writes_and_can_be_inspected() -> Result<()> {
     let dir = tidegate_e2e::scratch()?;
     let options = listed(dir.path(), &["n1", "n2", "n3"])?;
     let mut nodes = Vec::new();
@@ -113,10 +113,7 @@ async fn two_primaries_that_meet_both_refuse_writes_and_go_on_reading() -> Resul
     );
     for node in [&mut *second, &mut *third] {
         refused(node, &["n2 (at", "n3 (at", "both opened epoch 2", "Decide"]).await?;
-        ensure!(
-            count(node).await? == 0,
-            "reads go on, and nothing was written"
-        );
+        ensure!(count(node).await? == 0, "something was written");
         ensure!(!node.client().is_ready().await);
         let readiness = node.client().readyz_verbose().await;
         ensure!(

@@ -295,8 +295,14 @@ impl Serving {
             }
         };
         let withheld = match verdict {
+            Admission::Refused(_) => None,
+            _ if !facts.may_write && self.is_former_primary_behind(hello, &ours) => Some(format!(
+                "{} was the last primary, and has lost commits since. Put its data back, or run `tidegate promote \
+                 --accept-loss any` on a replica",
+                hello.node
+            )),
             Admission::Accepted => against_stream(&self.engine, connection, hello.standing.seq),
-            _ => None,
+            Admission::SnapshotRequired(_) => None,
         };
         let (greeting, attached) = match (verdict, ours.cluster, withheld) {
             (_, _, Some(why)) => (not_ready(why, &ours.history), None),
@@ -327,6 +333,13 @@ impl Serving {
         let sent = self.outbound.blocking_send(Ok(greeting.encode()));
         sent.map_err(|_| Error::network("the replica disconnected"))?;
         Ok(attached)
+    }
+
+    /// Returns whether the follower has opened the newest epoch of `default`, and holds less than this node. With a copy
+    /// of this node's rows it would pass for a primary that has lost nothing.
+    fn is_former_primary_behind(&self, hello: &Hello, ours: &Standing) -> bool {
+        let has_opened = (ours.history.last()).is_some_and(|it| it.node == hello.node.as_str());
+        has_opened && hello.standing.seq < ours.seq && self.engine.tenant().is_none()
     }
 
     /// From here on the log is held for the follower, also after a restart of this process.

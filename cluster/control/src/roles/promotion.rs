@@ -6,7 +6,7 @@
 //! have accepted that number; and where nobody knows, must accept any loss.
 //!
 //! What was last heard of a primary is not its end: it may have been cut off, and have gone on. So the loss is known only
-//! if the old primary answers now, or if it could acknowledge nothing without this node.
+//! if the old primary answers now and still has its data, or if it could acknowledge nothing without this node.
 //!
 //! A head counts only if it is on this node's own history, because positions compare along one
 //! history only. A node that went another way (two that opened one epoch) holds what it wrote
@@ -188,7 +188,9 @@ fn of_peers(own: &Own, seen: &Sightings, now: Instant, loss: &mut Loss) {
         } else if last_opener(own) == Some(peer.node.as_str()) {
             let needed_all = peer.ack >= peer.followers.len().max(seen.peers.len()) as u64;
             loss.rests_on_ack = !sighting.is_reachable(now) && has_followed && needed_all;
-            loss.is_known |= sighting.is_reachable(now) || loss.rests_on_ack;
+            // One that holds less than this node has lost its own end.
+            let tells_end = sighting.is_reachable(now) && peer.head >= own.standing.seq;
+            loss.is_known |= tells_end || loss.rests_on_ack;
         }
         if peer.history.epoch() < own.standing.history.epoch() {
             // What it holds beyond this history was given up by an earlier promotion.

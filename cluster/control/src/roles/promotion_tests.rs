@@ -107,6 +107,9 @@ fn a_silent_primary_that_could_go_on_alone_leaves_the_loss_unknown_from_the_last
     let demoted = peer("n1", "replica", "catching_up", standing(SHARED, 20));
     let loss = judged(&own, vec![(demoted, true)], &heard(20, 0)).unwrap();
     assert!(loss.is_none() && loss.missing_since_ms.is_none());
+    let rolled_back = peer("n1", "primary", "config_conflict", standing(SHARED, 19));
+    let loss = judged(&own, vec![(rolled_back, true)], &heard(20, 0)).unwrap();
+    assert!(!loss.is_known);
 }
 
 #[test]

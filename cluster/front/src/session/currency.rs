@@ -90,7 +90,7 @@ impl Forwarder {
             node,
         } = &self.currency;
         match lease.left(std::time::Instant::now()) {
-            Some(left) => !left.is_zero() && !self.engine.abstains(),
+            Some(left) => !left.is_zero() && !self.engine.is_outside_lease(),
             None => !(*is_awaited && lags_within_reach(&node.borrow())),
         }
     }

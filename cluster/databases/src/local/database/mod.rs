@@ -363,6 +363,16 @@ impl Database {
         ))
     }
 
+    /// A session may have found this database before a drop or a restore that the catalog has applied since.
+    fn is_outside_lease(&self) -> bool {
+        let (abstains, catalog) = {
+            let own = &self.host.ledger().own;
+            (own.abstains(self.id), own.get(Id::CATALOG).mark)
+        };
+        let view = self.host.view();
+        abstains || !view.admits(self.id) || catalog.is_some_and(|it| it.seq > view.position)
+    }
+
     fn is_behind(&self) -> bool {
         let is_attached = self
             .follower
@@ -418,7 +428,7 @@ impl OnDemand for Opener {
             .is_some_and(|database| database.is_behind())
     }
 
-    fn abstains(&self) -> bool {
-        (self.0.upgrade()).is_some_and(|it| it.host.ledger().own.abstains(it.id))
+    fn is_outside_lease(&self) -> bool {
+        (self.0.upgrade()).is_some_and(|it| it.is_outside_lease())
     }
 }
