@@ -268,6 +268,21 @@ async fn a_voter_without_a_primary_shows_its_rows_only_to_a_client_that_asks_for
 }
 
 #[tokio::test]
+async fn an_empty_member_without_a_primary_calls_no_database_unknown() -> Result<()> {
+    let dir = tidegate_e2e::scratch()?;
+    let (mut cluster, _, ports) = managed(dir.path(), &TRIO, &[]).await?;
+    cluster.nodes.iter_mut().try_for_each(Node::kill)?;
+    std::fs::remove_dir_all(&cluster.nodes[0].options().data_dir)?;
+    cluster.nodes[0].spawn()?;
+    let listens = async || Wire::connect("127.0.0.1", ports[0]).await.is_ok();
+    Wait::new("the MySQL listener").until(listens).await?;
+    let refusal = mysql(ports[0]).await?.run("USE shop").await;
+    let refusal = format!("{:#}", refusal.expect_err("it has no data"));
+    ensure!(refusal.contains("has not joined"), "{refusal}");
+    Ok(())
+}
+
+#[tokio::test]
 async fn a_majority_holds_each_write_as_the_members_change() -> Result<()> {
     let dir = tidegate_e2e::scratch()?;
     let names = ["n1", "n2", "n3", "n4", "n5"];

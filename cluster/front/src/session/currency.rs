@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use tidegate_engine::damage::Kind;
 use tidegate_engine::exits::{Condition, Purpose, Ruling};
 use tidegate_engine::{Freshness, Lease, Role};
 use tidegate_node::exits;
@@ -52,7 +53,7 @@ impl Forwarder {
     /// Returns why a read that begins now, and asks for this level, cannot rely on this node alone.
     pub(super) fn doubt(&self, level: Freshness) -> Option<Doubt> {
         if !self.is_needed() {
-            return (level.is_auto() && self.rival().is_some()).then_some(Doubt::Old);
+            return (level.is_auto() && self.shortfall().is_some()).then_some(Doubt::Old);
         }
         if let Some(condition) = self.unfit() {
             return Some(Doubt::Unfit(condition));
@@ -68,10 +69,15 @@ impl Forwarder {
         }
     }
 
-    /// Describes another history that this primary knows of, and that may have writes which it lacks.
-    pub(super) fn rival(&self) -> Option<String> {
+    /// Says why this primary may lack acknowledged writes: it knows of another history, or its log has lost commits.
+    pub(super) fn shortfall(&self) -> Option<String> {
         let node = self.currency.node.borrow();
-        let has_one = matches!(node.state, State::Fenced | State::ConfigConflict);
+        let has_one = match node.state {
+            State::Fenced | State::ConfigConflict => true,
+            State::IoError => (self.engine.get().and_then(|it| it.damage()))
+                .is_some_and(|it| it.kind == Kind::LostCommits),
+            _ => false,
+        };
         (has_one && node.role == status::Role::Primary).then(|| node.detail.clone())
     }
 

@@ -144,9 +144,9 @@ impl Session {
                 ) if is_outside => {
                     self.wish.is_read = true;
                     if let (Some(_), Some(way)) = (self.wish.doubt, &self.forwarder)
-                        && let Some(rival) = way.rival()
+                        && let Some(why) = way.shortfall()
                     {
-                        let refusal = WireError::new(ErrorCode::Fenced, rival);
+                        let refusal = WireError::new(ErrorCode::Fenced, why);
                         return Err(self.wish.explain(refusal));
                     }
                     self.wish.is_met_here =

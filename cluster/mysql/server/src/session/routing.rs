@@ -129,6 +129,7 @@ impl Router<'_> {
                 ));
             }
         } else if self.session.root.enabled().is_none() && name != only {
+            self.require_none_elsewhere().await?;
             let message = format!(
                 "Unknown database '{name}' (this server has one, '{only}': mysql.database sets its name, and `tidegate db enable` allows more)"
             );
@@ -150,6 +151,17 @@ impl Router<'_> {
             self.enter(server);
         }
         Ok(())
+    }
+
+    /// Fails on a replica that may not have heard yet that its cluster has named databases.
+    async fn require_none_elsewhere(&self) -> Result<(), MysqlError> {
+        let root = &self.session.root;
+        let leads = root.front.status.borrow().role == tidegate_node::status::Role::Primary;
+        match root.databases.as_ref().filter(|_| !leads) {
+            Some(databases) => (Box::pin(databases.check_none_at_primary()).await)
+                .map_err(|error| self.session.refusal(&error)),
+            None => Ok(()),
+        }
     }
 
     /// Notes that it selects or uses a database, if it may.
