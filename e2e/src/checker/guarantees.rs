@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use super::canary;
 use super::losses::Causes;
+use super::rivals::Rivals;
 use crate::history::{Fate, Record};
 
 /// A node's recoverable time is in whole seconds, and a replica that is cut off stays ready for five.
@@ -19,6 +20,10 @@ const COPYING_MAX: Duration = Duration::from_secs(10);
 pub(crate) const LATE: &str = "missed deadline";
 pub(crate) const CAST_OUT: &str = "a machine that was given up acknowledged it";
 const UNREPLICATED: &str = "a failover with ack 0 cut it off";
+const ACCEPTED: &str =
+    "a pair's primary may have gone on alone, and the operator accepted the loss";
+/// Stands for the level of a read that names none.
+pub const NO_LEVEL: &str = "none";
 
 /// The keys of the writes that a database holds.
 pub type Keys = BTreeSet<i64>;
@@ -41,8 +46,8 @@ pub struct Write {
 pub struct Miss {
     /// The key of the row.
     pub key: i64,
-    /// The node that it was sent to.
-    pub via: String,
+    /// The node that it was sent to, or each one that a proxy may have chosen.
+    pub via: Vec<String>,
     /// What it asked for.
     pub level: &'static str,
     /// When it was sent.
@@ -69,6 +74,18 @@ pub struct Epoch {
     pub first_seq: u64,
     /// Why it began, and what was lost.
     pub why: String,
+}
+
+/// What the cluster's settings promise of an acknowledged write.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Promise {
+    /// A failover may take it, as with `ack = 0`.
+    #[default]
+    Asynchronous,
+    /// Only a promotion that accepts a loss may take it, as in a static pair with default settings (G19, G91).
+    WhileAttached,
+    /// No failover takes it, and a voter's read without a level sees it (G22, G91, G92).
+    Synchronous,
 }
 
 /// What must hold.
@@ -102,8 +119,10 @@ pub enum Rule {
     EveryDatabase,
     /// A token sees nothing of a database that it is not for.
     Isolation,
-    /// A read is as fresh as it asked to be (G59).
+    /// A read is as fresh as it asked to be (G59), and a voter's read without a level is current (G92).
     FreshReads,
+    /// When two histories meet, that of the real voters' majority goes on, and the other's loss is recorded (G46).
+    RightHistory,
     /// A node's use of resources levels off.
     LevelsOff,
     /// No load from clients gets a node killed for memory, or causes an election.
@@ -121,7 +140,13 @@ struct Outcast {
 /// See the module's head.
 #[derive(Debug, Default)]
 pub struct Checker {
-    is_synchronous: bool,
+    promise: Promise,
+    /// When that promise began to hold.
+    promised: Duration,
+    /// The nodes that began on an earlier release, and until when each ran it.
+    outdated: BTreeMap<String, Duration>,
+    /// The rows of histories that have given way.
+    outvoted: Keys,
     /// Writes that a surviving copy is known to hold.
     kept: Keys,
     /// Acknowledged writes whose absence was judged.
@@ -131,7 +156,7 @@ pub struct Checker {
     /// What the drill has done that can explain a loss.
     pub causes: Causes,
     epochs: BTreeSet<Epoch>,
-    /// When all disks last went back. Epochs are not compared across that moment.
+    /// When a history was last discarded. Epochs are not compared across that moment.
     rewound: Duration,
     outcasts: Vec<(String, Outcast)>,
     restores: BTreeMap<(String, u64), Keys>,
@@ -156,18 +181,39 @@ impl Epoch {
         words.any(|word| word.starts_with("los")) || self.records_rollback()
     }
 
-    fn records_rollback(&self) -> bool {
+    fn accepts_loss(&self) -> bool {
+        self.records_loss() && !self.why.contains("no known loss")
+    }
+
+    pub(super) fn records_rollback(&self) -> bool {
         self.why.contains("after a rollback")
     }
 }
 
 impl Checker {
-    /// `is_synchronous`: `ack` is 1 or more.
-    pub fn new(is_synchronous: bool) -> Self {
+    /// Holds a cluster to this promise from its start.
+    pub fn new(promise: Promise) -> Self {
         Self {
-            is_synchronous,
+            promise,
             ..Self::default()
         }
+    }
+
+    /// The cluster is calm, and makes this promise from now on.
+    pub fn demand(&mut self, promise: Promise, now: Duration) {
+        if self.promise != promise {
+            (self.promise, self.promised) = (promise, now);
+        }
+    }
+
+    /// Tells whether no failover may take an acknowledged write.
+    pub fn is_synchronous(&self) -> bool {
+        self.promise == Promise::Synchronous
+    }
+
+    /// Until this time the node runs an earlier release, whose reads without a level may be old.
+    pub fn outdated_until(&mut self, node: &str, until: Duration) {
+        self.outdated.insert(node.to_owned(), until);
     }
 
     /// Notes a violation. The first of each rule is kept, unless it is only an expired wait and this one is more.
@@ -206,6 +252,11 @@ impl Checker {
         self.violations.is_empty()
     }
 
+    /// Tells whether this rule was violated.
+    pub fn has_violated(&self, rule: Rule) -> bool {
+        self.violations.contains_key(&rule)
+    }
+
     /// Acknowledged writes that were lost as the guarantees allow, or not.
     pub fn lost(&self) -> usize {
         self.lost.len()
@@ -213,7 +264,7 @@ impl Checker {
 
     /// Tells whether any of these writes is known to be lost.
     pub(crate) fn has_lost_any(&self, keys: &Keys) -> bool {
-        !self.lost.is_disjoint(keys)
+        !self.lost.is_disjoint(keys) || !self.outvoted.is_disjoint(keys)
     }
 
     /// True if there are violations, and each is an expired wait.
@@ -228,7 +279,7 @@ impl Checker {
 
     /// The archive holds these, and survives.
     pub fn archived(&mut self, writes: &[Record<Write>], keys: &Keys) {
-        if self.is_synchronous {
+        if self.is_synchronous() {
             let own = self.acknowledged(writes).map(|write| write.op.key);
             let own: Keys = own.filter(|key| keys.contains(key)).collect();
             self.kept.extend(own);
@@ -255,9 +306,22 @@ impl Checker {
             .for_each(|outcast| outcast.during.end = now);
     }
 
+    /// Two histories have met, and all members follow a primary with these rows and this history.
+    pub fn met(&mut self, rivals: &Rivals, keys: &Keys, history: &[Epoch]) {
+        let new = Vec::from_iter(history.iter().filter(|it| !self.epochs.contains(it)));
+        if let Err(what) = rivals.judge(keys, &new) {
+            return self.violated(Rule::RightHistory, what);
+        }
+        self.kept.extend(&rivals.winning);
+        self.outvoted.extend(&rivals.losing);
+        // The meeting explains these records, and they excuse no other loss.
+        let records = new.into_iter().filter(|it| it.records_rollback());
+        self.epochs.extend(records.cloned());
+    }
+
     /// The cluster is calm: no write is under way, and all nodes hold these rows and this history.
     pub fn live(&mut self, writes: &[Record<Write>], keys: &Keys, history: &[Epoch]) {
-        if let Some(discarded) = self.causes.total_rollback() {
+        if let Some((_, discarded)) = self.causes.discarded() {
             self.check_primaries(writes, self.rewound..discarded.end);
             self.rewound = discarded.end;
         }
@@ -284,6 +348,10 @@ impl Checker {
                 format!("row {key} was on every node, and is gone"),
             );
         }
+        if let Some(key) = self.outvoted.intersection(keys).next() {
+            let what = format!("row {key} of a history that gave way is back");
+            self.violated(Rule::RightHistory, what);
+        }
         self.kept.clone_from(keys);
         self.epochs.extend(history.iter().cloned());
         self.causes = Causes::default();
@@ -296,20 +364,20 @@ impl Checker {
         epoch: Option<u64>,
         history: &[Epoch],
     ) -> Option<String> {
-        let mut later = history
+        let later = history
             .iter()
             .filter(|it| !self.epochs.contains(it) && Some(it.epoch) > epoch);
         let is_recorded = later.clone().any(Epoch::records_loss);
-        let is_unreplicated = !self.is_synchronous && later.next().is_some();
         // Named databases take turns in being archived.
         let cause = self.causes.of(during, COPYING_MAX * 2, is_recorded);
-        cause.or_else(|| is_unreplicated.then(|| UNREPLICATED.to_owned()))
+        cause.or_else(|| self.failover_among(later))
     }
 
     /// The cluster is calm, with these rows. A read may have missed only one that was lost, which other rules judge.
     pub fn missed(&mut self, misses: &[Miss], keys: &Keys) {
-        let is_stale =
-            |miss: &&Miss| keys.contains(&miss.key) && !self.was_cast_out(&miss.via, miss.at);
+        let is_stale = |miss: &&Miss| {
+            keys.contains(&miss.key) && miss.via.iter().all(|it| self.owes(it, miss))
+        };
         let stale: Vec<_> = misses.iter().filter(is_stale).collect();
         if !stale.is_empty() {
             self.violated(
@@ -321,6 +389,14 @@ impl Checker {
                 ),
             );
         }
+    }
+
+    /// Tells whether this node had to answer that read with its row.
+    fn owes(&self, node: &str, miss: &Miss) -> bool {
+        let is_current = self.is_synchronous()
+            && miss.at >= self.promised
+            && self.outdated.get(node).is_none_or(|it| miss.at >= *it);
+        (is_current || miss.level != NO_LEVEL) && !self.was_cast_out(node, miss.at)
     }
 
     /// True if the operator had given this machine up at that time.
@@ -397,7 +473,7 @@ impl Checker {
         // A write that a failover may have taken is judged when the cluster is calm.
         let is_safe = |write: &Record<Write>| {
             self.kept.contains(&write.op.key)
-                || self.is_synchronous && self.causes.disasters.is_empty()
+                || self.is_synchronous() && self.causes.disasters.is_empty()
         };
         let mut due = self
             .acknowledged(writes)
@@ -455,11 +531,20 @@ impl Checker {
                 epoch.first_seq <= at.seq || is_skipped
             })
         };
-        let mut cutting = new.filter(cuts_off);
+        let cutting = new.filter(cuts_off);
         let is_recorded = cutting.clone().any(Epoch::records_loss);
-        let is_unreplicated = !self.is_synchronous && cutting.next().is_some();
         let cause = (self.causes).of(write.started..committed_by(write), COPYING_MAX, is_recorded);
-        cause.or_else(|| is_unreplicated.then(|| UNREPLICATED.to_owned()))
+        cause.or_else(|| self.failover_among(cutting))
+    }
+
+    /// Names the cause, if the promise lets one of these epochs take a write that came before it.
+    fn failover_among<'e>(&self, mut epochs: impl Iterator<Item = &'e Epoch>) -> Option<String> {
+        let cause = match self.promise {
+            Promise::Asynchronous => epochs.next().map(|_| UNREPLICATED),
+            Promise::WhileAttached => epochs.any(Epoch::accepts_loss).then_some(ACCEPTED),
+            Promise::Synchronous => None,
+        };
+        cause.map(str::to_owned)
     }
 
     fn check_primaries(&mut self, writes: &[Record<Write>], during: Range<Duration>) {

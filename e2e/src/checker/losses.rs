@@ -25,6 +25,8 @@ pub struct Disaster {
 pub(crate) enum Rollback {
     /// No node can know of the writes since the snapshot, and their epochs may be used again.
     Total,
+    /// A majority has gone on from the snapshot. The history that the others remember must give way as a whole.
+    OfMajority,
     /// A witness knows of them, so the history must record their loss.
     OfEveryCopy,
     /// Another copy is left. Only the last writes can be lost, of which the voters had not yet heard.
@@ -35,6 +37,7 @@ impl Rollback {
     pub fn cause(self) -> &'static str {
         match self {
             Self::Total => "every disk went back to before it",
+            Self::OfMajority => "a majority went back to before it, and has gone on",
             Self::OfEveryCopy => "every copy went back to before it, as the history records",
             Self::Unnoticed => "a disk went back before the voters had heard of it",
         }
@@ -60,10 +63,10 @@ impl Causes {
         self.rollbacks.push((rollback, during));
     }
 
-    /// The time that was discarded, if all disks have gone back.
-    pub(crate) fn total_rollback(&self) -> Option<Range<Duration>> {
-        let found = self.rollbacks.iter().find(|it| it.0 == Rollback::Total);
-        found.map(|(_, during)| during.clone())
+    /// The rollback that has discarded a whole history, if there was one, and the time of that history.
+    pub(crate) fn discarded(&self) -> Option<(Rollback, Range<Duration>)> {
+        let mut all = self.rollbacks.iter().cloned();
+        all.find(|it| matches!(it.0, Rollback::Total | Rollback::OfMajority))
     }
 
     /// Notes a fault, which counts until the cluster is well again.

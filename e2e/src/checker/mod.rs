@@ -14,6 +14,7 @@ pub mod databases;
 pub mod guarantees;
 pub mod losses;
 mod register;
+pub mod rivals;
 mod schema;
 mod set;
 pub mod stored;

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 
 use super::Drill;
+use super::clock::eventually;
 use super::faults::Kind;
 use super::plan::Course;
 use super::procedures::Procedure;
@@ -31,7 +32,7 @@ impl Drill {
                 return self.fail_over_by_hand(true).await.map(drop);
             }
             "replica".clone_into(&mut self.site.machine(&node).options.role);
-        } else if self.site.shape.has_witness || self.site.shape.ack == 0 {
+        } else if self.site.shape.has_witness || !self.checker.is_synchronous() {
             // One node may have acknowledged alone.
             self.note_destroyed(
                 "a node that could acknowledge alone lost its disk",
@@ -67,8 +68,25 @@ impl Drill {
         self.repair()?;
         self.site.start(&new)?;
         self.promote(&new).await?;
+        if self.site.shape.has_defaults && self.site.outdated().is_empty() {
+            self.require_lone_writes(&new).await?;
+        }
         self.pause(3_000).await;
         self.site.start(&old).map(|()| true)
+    }
+
+    /// With default settings, a pair's primary takes writes without its replica, and raises the alarm `copies` (G91).
+    async fn require_lone_writes(&self, primary: &str) -> Result<()> {
+        let client = self.site.client(primary).with_patience(REPAIR_MAX);
+        let goes_on = eventually(async || {
+            let written = client.execute("REPLACE INTO ledger VALUES (0)", &[]).await;
+            written.rows()?;
+            let checks = client.readyz_verbose().await;
+            ensure!(checks.contains("[-]copies"), "its checks are {checks:?}");
+            Ok(())
+        });
+        let what = format!("missed deadline: {primary} does not go on alone with an alarm");
+        goes_on.await.context(what)
     }
 
     pub(super) async fn promote(&mut self, new: &str) -> Result<()> {
@@ -247,6 +265,10 @@ impl Drill {
             let node = self.one_of(lost);
             self.step(format!("{node} is taken back"));
             self.checker.taken_back(&node, self.now());
+            // The defaults of an earlier release would undo what the cluster may promise by now.
+            if self.site.shape.has_defaults {
+                self.site.machine(&node).options.program = None;
+            }
             self.forget_membership(&node)?;
             self.add_voter(&node, via).await?;
             self.settle().await?;

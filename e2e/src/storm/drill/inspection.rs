@@ -7,6 +7,7 @@ use anyhow::{Context, Result, bail, ensure};
 use rusqlite::Connection;
 use serde_json::Value;
 
+use super::clock::eventually;
 use super::plan::Offer;
 use super::{Drill, canaries, load, receipts, stamps};
 use crate::checker::guarantees::{Epoch, Keys, Rule};
@@ -51,6 +52,7 @@ impl Drill {
         self.checker
             .missed(&self.load.readers.take_misses(), &rows.ledger);
         self.checker.live(&writes, &rows.all, &history);
+        self.note_end_of_update();
         self.check_alarms();
         if self.site.shape.offer >= Offer::Changes {
             self.check_consumer(&rows).await?;
@@ -273,6 +275,13 @@ impl Drill {
                 Some(_) => tokio::time::sleep(PERIOD).await,
             }
         }
+    }
+
+    /// Reads the history of the primary, once all members follow it.
+    pub(super) async fn history(&mut self) -> Result<Vec<Epoch>> {
+        let primary = self.wait_until_well().await?;
+        let command = ["history", &self.site.url(&primary), "--output", "json"];
+        eventually(async || epochs(&tidegate(&command, WELL_MAX).await?.1)).await
     }
 
     /// Reads a release that cannot give a copy of its database.

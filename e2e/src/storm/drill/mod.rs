@@ -16,6 +16,7 @@
 //! | `streams`, `backfills` | long jobs that the faults interrupt |
 //! | `damage`, `canaries` | damaged files, and the rows that show whether the damage has spread |
 //! | `rollbacks` | disks that go back to a snapshot or to a copy |
+//! | `rivals` | two histories that meet |
 //! | `dense` | many damages or crashes in a row |
 //! | `route`, `tour` | the legs of a tour, and how one is played |
 //! | `soak`, `usage` | a long run, and its use of resources |
@@ -48,6 +49,7 @@ mod readers;
 mod receipts;
 mod report;
 mod restores;
+mod rivals;
 mod rollbacks;
 mod route;
 mod security;
@@ -125,7 +127,7 @@ struct Drill {
     has_lost_disk: bool,
     /// An object of the archive was destroyed.
     is_damaged: bool,
-    /// The cluster, and the rows that its archive held when all disks went back.
+    /// The cluster, and the rows that its archive held when that history was discarded.
     discarded: Option<(String, Keys)>,
     /// What the daemon under test offers.
     newest: Offer,
@@ -155,6 +157,10 @@ impl Drill {
             false => None,
         };
         let site = Site::new(dir, shape, plan.from.as_deref()).await?;
+        let mut checker = Checker::new(shape.promise(plan.from.is_some()));
+        for node in site.outdated() {
+            checker.outdated_until(&node, Duration::MAX);
+        }
         Ok(Self {
             load: Load::new(site.targets(), began),
             keyed: keyed::Keyed::choose(plan.own_seed(), shape.offer)
@@ -163,7 +169,7 @@ impl Drill {
             tenants,
             customers: None,
             bulk: None,
-            checker: Checker::new(shape.ack > 0 || shape.nodes == 1),
+            checker,
             rng: Rng::new(0),
             side_seeds: Rng::new(!plan.own_seed()),
             delay_line: None,
@@ -235,6 +241,8 @@ impl Drill {
         }
         if self.site.shape.proxy.is_some() {
             self.start_bulk(seed).await?;
+            self.load.readers.use_proxy();
+            self.tenants.iter().for_each(|it| it.readers.use_proxy());
         }
         if self.site.shape.syncs {
             self.start_pusher(seed).await?;

@@ -56,6 +56,12 @@ pub(super) enum Procedure {
     /// A disk is replaced by a copy that was made file by file while its node ran.
     PutCopyBack,
     RepairStall,
+    /// A majority goes back and writes, and then the others return with later terms.
+    RivalReturns,
+    /// The same happens, but all members start together after the majority has written.
+    RivalsStartTogether,
+    /// A member that was replaced returns with an old disk of another, and then the real voters start.
+    RetiredReturns,
 }
 
 impl Procedure {
@@ -102,13 +108,20 @@ impl Procedure {
         matches!(
             self,
             RollBackOne | RollBackAlone | RollBackTwo | RollBackAll | PutCopyBack
+        ) || matches!(
+            self,
+            Self::RivalReturns | Self::RivalsStartTogether | Self::RetiredReturns
         )
     }
 
     pub fn replaces_machines(self) -> bool {
         matches!(
             self,
-            Self::ReplaceMember | Self::Recover | Self::RecoverByHand | Self::ReplaceCluster
+            Self::ReplaceMember
+                | Self::Recover
+                | Self::RecoverByHand
+                | Self::ReplaceCluster
+                | Self::RetiredReturns
         )
     }
 
@@ -123,6 +136,7 @@ impl Procedure {
         .map(u64::from);
         let shards = u64::from(shape.has_shards);
         let spare_holder = u64::from(shape.is_managed() && !shape.has_witness);
+        let rivals = u64::from(shape.can_have_rivals());
         let mut choices = vec![
             (Self::Restart, 2),
             (Self::Switchover, 2 * (pair + managed)),
@@ -154,6 +168,12 @@ impl Procedure {
             (Self::RollBackAll, 3),
             (Self::PutCopyBack, 2),
             (Self::RepairStall, u64::from(shape.has_spare_copy())),
+            (Self::RivalReturns, 2 * rivals),
+            (Self::RivalsStartTogether, 2 * rivals),
+            (
+                Self::RetiredReturns,
+                3 * rivals * u64::from(shape.nodes == 3),
+            ),
         ];
         choices.retain(|(it, _)| it.since() <= shape.offer);
         choices
@@ -233,6 +253,9 @@ impl Drill {
             Procedure::RepairStall => return self.repair_stall().await,
             Procedure::Reclaim => return self.reclaim().await,
             Procedure::RollingUpdate => self.update().await?,
+            Procedure::RivalReturns
+            | Procedure::RivalsStartTogether
+            | Procedure::RetiredReturns => self.let_rivals_meet(procedure).await?,
             Procedure::RollBackOne
             | Procedure::RollBackAlone
             | Procedure::RollBackTwo
@@ -345,7 +368,7 @@ impl Drill {
             .await?;
         self.wait_until_well().await?;
         // Without synchronous replication a failover may take the table again.
-        match self.site.shape.ack > 0 || self.site.shape.nodes == 1 {
+        match self.checker.is_synchronous() {
             true => ensure!(
                 self.execute(rows).await? == before,
                 "the table came back with other rows"

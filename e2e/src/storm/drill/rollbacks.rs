@@ -18,9 +18,9 @@ use crate::checker::losses::Rollback;
 use crate::lab::Snapshot;
 
 /// The voters may know nothing of the writes of this last period (G22).
-const FLOOR_LAG: Duration = Duration::from_secs(3);
+pub(super) const FLOOR_LAG: Duration = Duration::from_secs(3);
 /// At least so many writes are acknowledged between a snapshot and that period.
-const WRITES_MIN: u64 = 4;
+pub(super) const WRITES_MIN: u64 = 4;
 const WRITING_MAX: Duration = Duration::from_secs(60);
 /// A member that is down leaves the others so long to elect a primary that they must not elect.
 const ABSENCE: Duration = Duration::from_secs(12);
@@ -96,7 +96,7 @@ impl Drill {
         self.wait_until_well().await
     }
 
-    async fn await_writes(&self, count: u64) -> Result<()> {
+    pub(super) async fn await_writes(&self, count: u64) -> Result<()> {
         let (before, began) = (self.load.writes.tally().acknowledged, Instant::now());
         while self.load.writes.tally().acknowledged < before + count {
             ensure!(

@@ -5,6 +5,7 @@ use std::fmt;
 use anyhow::{Result, ensure};
 
 use super::plan::{Course, Dense, Offer, Plan, can_overlap};
+use crate::checker::guarantees::Promise;
 use crate::node::binary;
 use crate::rng::Rng;
 use crate::sizes::number;
@@ -48,7 +49,7 @@ pub(super) struct Shape {
     pub is_secure: bool,
     /// Disks damage files.
     pub has_damage: bool,
-    /// Nodes of the release under test have no option of safety. Their defaults give at least `ack`.
+    /// No node has an option of safety. The defaults of the release under test give at least `ack`.
     pub has_defaults: bool,
     /// Nodes of the release under test have `--overlap-syncs`, and their disks may lose power.
     pub overlaps: bool,
@@ -86,15 +87,19 @@ impl Shape {
             is_chosen && is_full && shape.is_managed() && shape.ack > 0 && can_overlap(&binary()?)?;
         ensure!(overlaps || !is_needed, "outages need --overlap-syncs");
         let shape = shape.with_options(seed, offer);
-        // A static pair that goes on alone promises no more than `ack = 0` does.
+        // A static pair may go on alone, so no write is certain to have a second copy.
         let by_default = if shape.is_managed() {
             shape.nodes as u64 / 2
         } else {
             0
         };
+        // The checks of shards allow no loss in a failover, which the defaults of an earlier release do not promise.
+        let needs_options = shape.has_shards && plan.from.is_some();
         Ok(Self {
             overlaps,
-            has_defaults: shape.ack == by_default && Rng::new(seed.rotate_left(48)).percent(85),
+            has_defaults: shape.ack == by_default
+                && !needs_options
+                && Rng::new(seed.rotate_left(48)).percent(85),
             proxy: shape.choose_proxy(plan),
             has_witness: shape.has_witness || leg.is_some_and(|it| it.has_witness),
             has_damage: shape.has_damage || leg.is_some_and(|it| it.has_damage),
@@ -141,7 +146,7 @@ impl Shape {
         let ack = match nodes {
             1 => 0,
             5 => 1 + u64::from(rng.percent(75)),
-            2 => u64::from(rng.percent(40)),
+            2 => u64::from(rng.percent(25)),
             _ => u64::from(rng.percent(80)),
         };
         Self {
@@ -244,9 +249,9 @@ impl Shape {
         chosen.flat_map(|(_, flags)| flags.split(' ')).collect()
     }
 
-    /// Returns the flags that say what a write waits for. An earlier release needs them to keep the checker's promises.
+    /// Returns the flags that say what a write waits for.
     pub fn safety_flags(self, is_earlier_release: bool) -> Vec<String> {
-        if self.has_defaults && !is_earlier_release {
+        if self.has_defaults {
             return Vec::new();
         }
         let overlaps = self.overlaps && !is_earlier_release;
@@ -259,6 +264,17 @@ impl Shape {
                 .then(|| "--ack-when-alone=go_on".to_owned()),
         );
         flags
+    }
+
+    /// Returns what the settings promise. An earlier release has `ack = 0` by default.
+    pub fn promise(self, has_earlier_release: bool) -> Promise {
+        match self.has_defaults {
+            _ if self.nodes == 1 => Promise::Synchronous,
+            true if has_earlier_release => Promise::Asynchronous,
+            _ if self.ack > 0 => Promise::Synchronous,
+            true => Promise::WhileAttached,
+            false => Promise::Asynchronous,
+        }
     }
 
     /// The lease in seconds, or zero for the daemon's own. A busy machine needs a longer one.
@@ -290,6 +306,11 @@ impl Shape {
     /// The cluster must survive one damaged copy by itself.
     pub fn has_spare_copy(self) -> bool {
         self.is_managed() && !self.has_witness && self.ack > 0
+    }
+
+    /// Any majority of the members can elect a primary without the others, and so begin a second history.
+    pub fn can_have_rivals(self) -> bool {
+        self.has_spare_copy() && self.ack >= self.nodes as u64 / 2 && !self.has_shards
     }
 
     /// The disks need a cache that a power cut can lose.

@@ -24,8 +24,17 @@ impl Drill {
             self.step(format!("{node} is updated"));
             self.site.machine(&node).options.program = None;
             self.restart(&node).await?;
+            self.checker.outdated_until(&node, self.now());
             self.wait_until_well().await?;
         }
         Ok(())
+    }
+
+    /// Call it at a calm. Once no member runs the earlier release, the checker demands all that the settings promise.
+    pub(super) fn note_end_of_update(&mut self) {
+        if self.site.outdated().is_empty() {
+            let promise = self.site.shape.promise(false);
+            self.checker.demand(promise, self.now());
+        }
     }
 }

@@ -22,7 +22,7 @@ const PERIOD: Duration = Duration::from_secs(1);
 
 impl Drill {
     /// Notes the rows of the history that is discarded, as far as it is archived. No node may be running.
-    pub(super) async fn note_discarded(&mut self) -> Result<()> {
+    pub(in crate::storm::drill) async fn note_discarded(&mut self) -> Result<()> {
         if self.site.shape.has_archive {
             let before = self.site.turn_to(0);
             let (cluster, _) = self.archived_position().await?;
@@ -34,7 +34,7 @@ impl Drill {
     }
 
     /// Writes a row, and waits until a plain restore has it. Until then the primary must not claim that it has.
-    pub(super) async fn require_live_archive(&mut self) -> Result<()> {
+    pub(in crate::storm::drill) async fn require_live_archive(&mut self) -> Result<()> {
         if !self.site.shape.has_archive {
             return Ok(());
         }
@@ -70,9 +70,9 @@ impl Drill {
         }
     }
 
-    /// Takes the archive back, if all disks have gone back and the primary's alarm says so.
+    /// Takes the archive back, if a history was discarded and the primary's alarm says so.
     pub(in crate::storm::drill) async fn heed_archive_alarm(&mut self) -> Result<()> {
-        if self.checker.causes.total_rollback().is_none() {
+        if self.checker.causes.discarded().is_none() {
             return Ok(());
         }
         let primary = self.wait_until_well().await?;

@@ -19,7 +19,10 @@ const LOG_HEADER: usize = 32;
 
 impl Drill {
     /// Takes snapshots of one moment. The nodes stand still meanwhile.
-    pub(super) async fn snapshot(&mut self, nodes: &[String]) -> Result<Vec<Snapshot>> {
+    pub(in crate::storm::drill) async fn snapshot(
+        &mut self,
+        nodes: &[String],
+    ) -> Result<Vec<Snapshot>> {
         let mut running = Vec::new();
         for node in nodes {
             self.require_alive(node)?;

@@ -10,7 +10,6 @@ use rusqlite::Connection;
 use super::{LASTING, NAMES, Tenants, Visit, customers};
 use crate::checker::databases::{Act, Found, Kind, late_owner};
 use crate::checker::guarantees::{CAST_OUT, Epoch, Keys, Rule};
-use crate::checker::losses::Rollback;
 use crate::client::{Outcome, as_integer};
 use crate::history::{Fate, Record};
 use crate::node::tidegate;
@@ -45,7 +44,8 @@ impl Drill {
             .filter(|act| act.fate == Fate::Indeterminate)
             .filter_map(|act| key_of(&act.op))
             .collect();
-        let discarded = self.checker.causes.total_rollback().unwrap_or_default();
+        let (rollback, discarded) = self.checker.causes.discarded().unzip();
+        let discarded = discarded.unwrap_or_default();
         let is_discarded = |act: &Record<Act>| {
             let may_be_late = key_of(&act.op).is_some_and(|key| unanswered.contains(&key));
             act.started < discarded.end && (discarded.start <= act.ended || may_be_late)
@@ -75,7 +75,7 @@ impl Drill {
                 _ if self.checker.was_cast_out(&act.op.via, act.started) => {
                     Some(CAST_OUT.to_owned())
                 }
-                _ if is_discarded(act) => Some(Rollback::Total.cause().to_owned()),
+                _ if is_discarded(act) => rollback.map(|it| it.cause().to_owned()),
                 true => before.excuse(act),
                 false => (self.checker).excuse(act.started..act.ended, act.op.epoch, history),
             };
