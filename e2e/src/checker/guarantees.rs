@@ -143,8 +143,8 @@ pub struct Checker {
     promise: Promise,
     /// When that promise began to hold.
     promised: Duration,
-    /// The nodes that began on an earlier release, and until when each ran it.
-    outdated: BTreeMap<String, Duration>,
+    /// Until when each of these nodes did not owe current reads.
+    lagging: BTreeMap<String, Duration>,
     /// The rows of histories that have given way.
     outvoted: Keys,
     /// Writes that a surviving copy is known to hold.
@@ -211,9 +211,9 @@ impl Checker {
         self.promise == Promise::Synchronous
     }
 
-    /// Until this time the node runs an earlier release, whose reads without a level may be old.
-    pub fn outdated_until(&mut self, node: &str, until: Duration) {
-        self.outdated.insert(node.to_owned(), until);
+    /// Until this time the node's reads without a level may be old, because it runs an earlier release or has no vote.
+    pub fn may_lag_until(&mut self, node: &str, until: Duration) {
+        self.lagging.insert(node.to_owned(), until);
     }
 
     /// Notes a violation. The first of each rule is kept, unless it is only an expired wait and this one is more.
@@ -395,7 +395,7 @@ impl Checker {
     fn owes(&self, node: &str, miss: &Miss) -> bool {
         let is_current = self.is_synchronous()
             && miss.at >= self.promised
-            && self.outdated.get(node).is_none_or(|it| miss.at >= *it);
+            && self.lagging.get(node).is_none_or(|it| miss.at >= *it);
         (is_current || miss.level != NO_LEVEL) && !self.was_cast_out(node, miss.at)
     }
 

@@ -188,7 +188,7 @@ fn a_read_without_a_level_is_current_once_the_cluster_and_its_node_promise_that(
         (&["n1", "n2"], NO_LEVEL, 25, false),
     ] {
         let mut checker = Checker::new(Promise::Asynchronous);
-        checker.outdated_until("n2", second(20));
+        checker.may_lag_until("n2", second(20));
         checker.demand(Promise::Synchronous, second(10));
         checker.demand(Promise::Synchronous, second(30));
         let miss = Miss {

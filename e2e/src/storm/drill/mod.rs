@@ -159,7 +159,7 @@ impl Drill {
         let site = Site::new(dir, shape, plan.from.as_deref()).await?;
         let mut checker = Checker::new(shape.promise(plan.from.is_some()));
         for node in site.outdated() {
-            checker.outdated_until(&node, Duration::MAX);
+            checker.may_lag_until(&node, Duration::MAX);
         }
         Ok(Self {
             load: Load::new(site.targets(), began),

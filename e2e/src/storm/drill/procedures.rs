@@ -331,7 +331,11 @@ impl Drill {
         self.insist(&["members", "add", new, &peer_url, "--url", &url], &[])
             .await?;
         self.insist(&["members", "promote", new, "--url", &url], &[])
-            .await
+            .await?;
+        if self.site.machine(new).options.program.is_none() {
+            self.checker.may_lag_until(new, self.now());
+        }
+        Ok(())
     }
 
     pub(super) async fn remove_member(&mut self, old: &str, via: &str) -> Result<()> {

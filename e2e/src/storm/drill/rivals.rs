@@ -73,7 +73,7 @@ impl Drill {
         self.note_discarded().await?;
         drop(held);
         self.start_all(&majority)?;
-        let mut winning = self.mark(&majority).await?;
+        let winning = self.mark(&majority).await?;
         self.await_writes(WRITES_MIN).await?;
         tokio::time::sleep(FLOOR_LAG).await;
 
@@ -81,8 +81,8 @@ impl Drill {
             self.kill_all(&majority)?;
         }
         self.start_all(&[absent, majority.clone()].concat())?;
-        winning.extend(self.mark(&majority).await?);
-        self.judge_meeting(&Rivals { winning, losing }).await
+        self.judge_meeting(&majority, Rivals { winning, losing })
+            .await
     }
 
     /// A member of a trio is replaced. After an outage it returns with an old disk of another member, and the two write.
@@ -106,7 +106,7 @@ impl Drill {
         self.remove_member(&retired, &stays).await?;
         self.wait_until_well().await?;
         let (real, former) = ([stays, new], [old.clone(), retired.clone()]);
-        let mut winning = self.mark(&real).await?;
+        let winning = self.mark(&real).await?;
         tokio::time::sleep(FLOOR_LAG).await;
 
         let _held = self.load.hold().await;
@@ -128,8 +128,8 @@ impl Drill {
             (former.iter()).try_for_each(|node| self.site.start_unchanged(node))?;
         }
         self.start_all(&real)?;
-        winning.extend(self.mark(&real).await?);
-        self.judge_meeting(&Rivals { winning, losing }).await?;
+        self.judge_meeting(&real, Rivals { winning, losing })
+            .await?;
         self.checker.taken_back(&old, self.now());
         self.require_unready(&retired).await;
         self.terminate(&retired)?;
@@ -159,20 +159,23 @@ impl Drill {
         Ok(keys)
     }
 
-    /// Waits until all members follow one primary, and shows the checker what that one holds.
-    async fn judge_meeting(&mut self, rivals: &Rivals) -> Result<()> {
+    /// Writes through the members that must win, waits until all follow one primary, and shows the checker what that holds.
+    async fn judge_meeting(&mut self, winners: &[String], mut rivals: Rivals) -> Result<()> {
+        // A member that has lost wrongly may take no write, which must not hide the wrong winner.
+        let written = self.mark(winners).await;
+        rivals.winning.extend(written.iter().flatten());
         let select = format!("SELECT id FROM ledger WHERE id < {MARKS_BELOW}");
         let rows = self.execute(&select).await?;
         let live = rows.iter().filter_map(|row| as_integer(&row[0])).collect();
         let history = self.history().await?;
-        self.checker.met(rivals, &live, &history);
+        self.checker.met(&rivals, &live, &history);
         self.step("the histories have met");
         self.disturbed = self.now();
         ensure!(
             !self.checker.has_violated(Rule::RightHistory),
             "the drill cannot go on after that meeting"
         );
-        Ok(())
+        written.map(drop)
     }
 
     /// A machine that the winning history does not list must stop serving.

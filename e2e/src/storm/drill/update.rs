@@ -24,7 +24,7 @@ impl Drill {
             self.step(format!("{node} is updated"));
             self.site.machine(&node).options.program = None;
             self.restart(&node).await?;
-            self.checker.outdated_until(&node, self.now());
+            self.checker.may_lag_until(&node, self.now());
             self.wait_until_well().await?;
         }
         Ok(())
