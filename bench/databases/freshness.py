@@ -13,13 +13,12 @@ from hosting import FILL, READ, TABLE, WRITE, hosting, insist, run
 LEVELS = ("any", "1s", "0ms", "linearizable")
 # On this route a failed statement is an HTTP error, which wrk counts.
 ROUTE = "v1/execute"
-SCRIPT = f"wrk.method = 'POST'\nwrk.body = '{json.dumps({'stmt': {'sql': READ}})}'\n"
 
 
-def measure(url: str, clients: int, seconds: int) -> tuple[float, float]:
-    """The median in milliseconds, and reads a second."""
+def measure(url: str, clients: int, seconds: int, sql: str = READ) -> tuple[float, float]:
+    """The median in milliseconds, and statements a second."""
     with tempfile.NamedTemporaryFile("w") as script:
-        print(SCRIPT, file=script, flush=True)
+        print(f"wrk.method = 'POST'\nwrk.body = [[{json.dumps({'stmt': {'sql': sql}})}]]", file=script, flush=True)
         command = ["wrk", "--latency", "-t1", f"-c{clients}", f"-d{seconds}", "-s", script.name, url]
         report = subprocess.check_output(command, text=True)
     if "Non-2xx" in report or "errors" in report:

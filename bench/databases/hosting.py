@@ -101,7 +101,8 @@ class Hosting:
 
     def is_well(self) -> bool:
         members = (self.roles()[0].status().get("control") or {}).get("members", [])
-        return [it["in_sync"] and it["votes"] for it in members] == [True] * 3 and all(map(Node.is_ready, self.nodes))
+        are_well = [it["votes"] and (it["in_sync"] or it["is_witness"]) for it in members]
+        return are_well == [True] * 3 and all(map(Node.is_ready, self.nodes))
 
     def wait_until(self, condition: Callable[[], bool]) -> None:
         """Asks less often as time passes, so that it returns about 1 % late."""

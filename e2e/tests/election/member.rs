@@ -10,6 +10,7 @@ use tidegate_control::control::in_sync::Counting;
 use tidegate_control::control::lease::{Holder, Terms, Voter};
 use tidegate_control::control::quorum::MemberId;
 use tidegate_control::control::state::State;
+use tidegate_replica::source::awaited::Awaited;
 
 /// A write: the epoch in which it was made, and its number. Number 0 opens the epoch.
 pub type Row = (u64, u64);
@@ -87,6 +88,12 @@ pub struct Run {
     pub waiting: Vec<(usize, Row)>,
     /// How far answers reach.
     pub held: usize,
+    /// As a primary: the read leases that it has granted.
+    pub readers: Awaited,
+    /// As a replica: the end of its read lease, and when it asks again.
+    pub reads_until: Option<Instant>,
+    pub next_read: Instant,
+    pub started: Instant,
     pub next_renewal: Instant,
     pub next_try: Instant,
     pub seen: (u64, Instant),
@@ -121,7 +128,7 @@ impl Member {
         base + Duration::from_micros(now_ms * self.rate * 10)
     }
 
-    pub fn start(&mut self, now: Instant, asked: Asked) {
+    pub fn start(&mut self, now: Instant) {
         self.run = Some(Run {
             memory: self.stored.clone(),
             voter: Voter::new(self.promised, self.list, now),
@@ -134,10 +141,14 @@ impl Member {
             next_count: now,
             began_in: self.state.epoch,
             charged: 0,
-            counting: Counting::new(self.terms.hold(), asked),
+            counting: Counting::new(self.terms.hold(), Asked::default()),
             followers: BTreeMap::new(),
             waiting: Vec::new(),
             held: 0,
+            readers: Awaited::default(),
+            reads_until: None,
+            next_read: now,
+            started: now,
             next_renewal: now,
             next_try: now,
             seen: (self.state.epoch, now),
@@ -149,11 +160,12 @@ impl Member {
         self.rows.truncate(self.synced);
     }
 
-    /// Promises durably; a lease for an older epoch ends with it.
+    /// Promises durably. A lease for an older epoch ends with that, and so does a read lease.
     pub fn promise(&mut self, epoch: u64) {
         self.promised = self.promised.max(epoch);
         let Some(run) = &mut self.run else { return };
         run.voter.promise(epoch);
+        run.reads_until = None;
         let promised = run.voter.promised();
         if run.holder.as_ref().is_some_and(|h| h.epoch() < promised) {
             (run.holder, run.lease_until) = (None, None);

@@ -9,12 +9,13 @@
 mod damage;
 mod duties;
 mod operator;
+mod reading;
 mod snapshots;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use tidegate_control::control::ack_quorum::Asked;
+use tidegate_control::control::ack_quorum::{Asked, data_members};
 use tidegate_control::control::ballot::{Ballot, Holding, Sealed};
 use tidegate_control::control::floor::Evidence;
 use tidegate_control::control::lease::Terms;
@@ -27,6 +28,7 @@ use tidegate_e2e::rng::Rng;
 use crate::invariants;
 use crate::member::{Member, Memory, Row};
 use operator::List;
+use reading::{Question, ReadGrant};
 
 const TERMS: Terms = Terms {
     lease: Duration::from_millis(1_500),
@@ -62,6 +64,7 @@ pub struct Tally {
     pub removed: u64,
     pub refused_changes: u64,
     pub discarded_lists: u64,
+    pub read_leases: u64,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -82,6 +85,10 @@ pub enum Flaw {
     ReadReplicasAcknowledge,
     /// Elections ignore the voters' floor.
     NoFloor,
+    /// A primary acknowledges writes without the holders of its read leases.
+    ReadersIgnored,
+    /// An election does not wait for the read lease of a silent member.
+    ReadersForgotten,
 }
 
 pub struct World {
@@ -93,7 +100,8 @@ pub struct World {
     pub story: Vec<String>,
     pub tally: Tally,
     rng: Rng,
-    asked: Asked,
+    /// This is `None` where the members have the default settings.
+    asked: Option<Asked>,
     /// Every member list that was proposed, and which of them are in force.
     pub lists: Vec<List>,
     pub committed: usize,
@@ -111,6 +119,8 @@ pub struct World {
     promoted: Option<MemberId>,
     /// What a ballot has done wrong.
     problem: Option<String>,
+    /// By the coordinator's clock, these members may hold a read lease of the old primary until then.
+    readers: BTreeMap<MemberId, Instant>,
     /// The members of the ballot that are damaged, and have told their true positions.
     last_resorts: BTreeSet<MemberId>,
     /// The share of kills, freezes and cuts that happen. Few changes get through a full storm.
@@ -160,7 +170,10 @@ enum Message {
         answer: Option<Holding>,
         is_last_resort: bool,
         memory: Memory,
+        readers: BTreeMap<MemberId, Duration>,
     },
+    Read(Question),
+    ReadGranted(ReadGrant),
     Rows {
         from: MemberId,
         epoch: u64,
@@ -188,6 +201,7 @@ impl World {
             ack,
             goes_on: rng.percent(50),
         };
+        let asked = (!seed.is_multiple_of(2)).then_some(asked);
         let base = Instant::now();
         let member = |id| {
             let terms = if rng.percent(25) { LONG_TERMS } else { TERMS };
@@ -195,7 +209,7 @@ impl World {
         };
         let mut members: Vec<Member> = (1..=data + witnesses).map(member).collect();
         for member in &mut members {
-            member.start(member.clock(base, 0), asked);
+            member.start(member.clock(base, 0));
         }
         Self {
             flaw: None,
@@ -213,6 +227,7 @@ impl World {
             remembered: (0, 0),
             promoted: None,
             problem: None,
+            readers: BTreeMap::new(),
             last_resorts: BTreeSet::new(),
             storm_percent: 100,
             request: None,
@@ -246,7 +261,7 @@ impl World {
         }
         for member in &mut world.members {
             member.terms = TERMS;
-            member.start(world.base, world.asked);
+            member.start(world.base);
         }
         world
     }
@@ -262,7 +277,7 @@ impl World {
             (m.frozen_until, m.cut_off_until) = (self.now_ms, self.now_ms);
             let now = self.clock(member);
             if self.members[member].run.is_none() {
-                self.members[member].start(now, self.asked);
+                self.members[member].start(now);
             }
         }
         let (answered, deadline) = (self.answers.len(), self.now_ms + HEAL_MS);
@@ -305,6 +320,12 @@ impl World {
         self.members[member].clock(self.base, self.now_ms)
     }
 
+    /// Returns what a write should wait for, by the list of members that this member knows.
+    fn asked(&self, member: usize) -> Asked {
+        let records = &self.lists[self.members[member].list].records;
+        (self.asked).unwrap_or_else(|| Asked::by(None, None, data_members(records)))
+    }
+
     /// One of the things that go wrong.
     fn misfortune(&mut self) {
         let member = self.rng.below(self.members.len() as u64) as usize;
@@ -331,7 +352,7 @@ impl World {
             }
             7..=20 if self.members[member].run.is_none() => {
                 let now = self.clock(member);
-                self.members[member].start(now, self.asked);
+                self.members[member].start(now);
                 self.tell(format!("{id} starts"));
             }
             21..=26 if !self.is_cut_off(id) => self.make_coordinator(id),
@@ -375,7 +396,7 @@ impl World {
     fn may_roll_back(&self, member: MemberId) -> bool {
         let is_sound = self.members.iter().all(|m| m.rows.len() >= m.mark);
         let in_sync = &self.latest.in_sync;
-        let is_chosen = self.asked.goes_on && self.ballot.is_some();
+        let is_chosen = self.asked(member as usize - 1).goes_on && self.ballot.is_some();
         !self.has_snapshots
             && is_sound
             && !is_chosen
@@ -402,6 +423,7 @@ impl World {
                 self.obey(member);
                 self.renew(member);
                 self.lead(member);
+                self.ask_for_read_lease(member);
             }
         }
         self.coordinate();
@@ -500,8 +522,13 @@ impl World {
                 answer,
                 is_last_resort,
                 memory,
+                readers,
             } => {
                 if let Some((_, ballot, _)) = self.ballot.as_mut().filter(|b| b.0 == id) {
+                    if ballot.state.primary == Some(by) {
+                        let until = |(id, left)| (id, now + left);
+                        self.readers = readers.into_iter().map(until).collect();
+                    }
                     self.evidence.floor.merge(&memory.floor);
                     self.remembered = self.remembered.max(memory.row);
                     self.evidence.reports.remove(&by);
@@ -549,6 +576,8 @@ impl World {
                     run.followers.insert(by, (held, now));
                 }
             }
+            Message::Read(question) => self.grant_read_lease(to, question),
+            Message::ReadGranted(grant) => self.take_read_lease(to, grant),
             Message::Propose(command) => {
                 if self.coordinator == id && !self.is_cut_off(id) {
                     self.commit(command);
@@ -564,7 +593,8 @@ impl World {
     }
 
     fn seal(&mut self, member: usize, epoch: u64) -> Message {
-        let (now, asked) = (self.clock(member), self.asked);
+        let (now, asked) = (self.clock(member), self.asked(member));
+        let readers = self.read_leases_left(member);
         let m = &mut self.members[member];
         m.promise(epoch);
         // The daemon reads its position from the database, which shows a commit only after its sync.
@@ -583,6 +613,7 @@ impl World {
         Message::Sealed {
             by: m.id,
             memory,
+            readers,
             is_last_resort: m.is_damaged && m.rows.len() >= m.mark,
             promised,
             hold_left,
@@ -623,5 +654,6 @@ impl Tally {
         self.removed += other.removed;
         self.refused_changes += other.refused_changes;
         self.discarded_lists += other.discarded_lists;
+        self.read_leases += other.read_leases;
     }
 }

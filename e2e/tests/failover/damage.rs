@@ -311,6 +311,8 @@ async fn a_lone_node_tells_of_a_damaged_log_and_refuses_writes_until_that_is_acc
     wait_told(&mut node, "started", "true").await?;
     wait_told(&mut node, "damage", "lost_commits").await?;
     ensure!(!node.client().is_ready().await && count(&node).await? == 1);
+    let read = node.client().execute("SELECT * FROM t", &[]).await;
+    ensure!(!read.is_acknowledged(), "{read:?}");
     refused(&node, &["damaged"]).await?;
     let (code, said) = order(&node, "scrub", &["--accept"]).await?;
     ensure!(code == 0, "{said}");

@@ -202,7 +202,8 @@ impl World {
     }
 
     fn answer(&mut self, member: usize, epoch: u64) {
-        let (asked, at_ms) = (self.asked, self.now_ms);
+        let (asked, at_ms) = (self.asked(member), self.now_ms);
+        let bound = self.held_by_readers(member);
         let m = &mut self.members[member];
         let state = m.state.clone();
         let run = m.run.as_mut().expect("it leads");
@@ -223,7 +224,7 @@ impl World {
             0 => m.synced,
             ack => {
                 let reached = held.get(ack as usize - 1).copied().unwrap_or(0);
-                run.held = run.held.max(reached);
+                run.held = run.held.max(reached.min(bound));
                 run.held
             }
         };
@@ -246,7 +247,7 @@ impl World {
     }
 
     fn keep_in_sync(&mut self, member: usize, led_for: Duration) {
-        let now = self.clock(member);
+        let (now, asked) = (self.clock(member), self.asked(member));
         let m = &mut self.members[member];
         let state = m.state.clone();
         let run = m.run.as_mut().expect("it leads");
@@ -276,12 +277,14 @@ impl World {
         let may_join = |r: &Replica| records.get(&r.member).is_some_and(|r| !r.never_primary);
         let replicas: Vec<Replica> = run.followers.iter().map(replica).filter(may_join).collect();
         let held = Seq::new(run.held as u64);
+        run.counting.asked = asked;
         let (id, joins) = match run.counting.next(&state, &replicas, held, led_for) {
             None => return self.look_for_company(member, &replicas, led_for),
             Some(Wish::Join(id)) => (id, true),
             Some(Wish::Leave(id)) => (id, false),
         };
-        if !joins && !run.counting.may_leave(&state, &replicas, held) {
+        let may_read = run.readers.leases_left(now).contains_key(&id);
+        if !joins && (may_read || !run.counting.may_leave(&state, &replicas, held)) {
             return;
         }
         let change = InSync {
@@ -295,10 +298,10 @@ impl World {
     }
 
     fn look_for_company(&mut self, member: usize, replicas: &[Replica], led_for: Duration) {
-        let now = self.clock(member);
+        let (now, asked) = (self.clock(member), self.asked(member));
         let m = &mut self.members[member];
         let run = m.run.as_mut().expect("it leads");
-        let company = m.state.company(self.asked, replicas, led_for);
+        let company = m.state.company(asked, replicas, led_for);
         let Some(members) = company.filter(|_| now >= run.next_count) else {
             return;
         };
@@ -358,6 +361,7 @@ impl World {
             evidence.members.insert(*id, record.member.name.clone());
         }
         (self.evidence, self.remembered) = (evidence, (0, 0));
+        self.readers.clear();
         let epoch = ballot.epoch;
         self.ballot = Some((id, ballot, Some(now + TERMS.hold() * 2)));
         let own = self.seal(at, epoch);
@@ -398,7 +402,11 @@ impl World {
         let Some((id, ballot, deadline)) = self.ballot.take() else {
             return;
         };
-        let choice = self.judge(&ballot);
+        let mut choice = self.judge(&ballot);
+        if let Ok(outcome) = &mut choice {
+            let not_before = &mut outcome.choice.not_before;
+            *not_before = (*not_before).max(self.end_of_silent_readers(&ballot));
+        }
         if let (Err(why), true) = (&choice, deadline.is_some_and(|deadline| now >= deadline)) {
             let why = why.clone();
             self.tell(format!("{id} finds no primary: {why}"));

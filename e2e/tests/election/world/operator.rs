@@ -147,7 +147,7 @@ impl World {
             records: self.list().records.clone(),
             running: running.collect(),
             coordinator: self.coordinator,
-            ack: self.asked.ack,
+            ack: self.asked(self.coordinator as usize - 1).ack,
             newcomer: named.next().map(|m| Newcomer {
                 id: m.id,
                 record: record(m),
