@@ -377,7 +377,7 @@ async fn a_stalled_replica_gives_clients_only_a_file_with_a_warning() -> Result<
 }
 
 #[tokio::test]
-async fn a_fenced_primary_gives_no_feed_and_no_backup_but_a_file() -> Result<()> {
+async fn a_fenced_primary_gives_no_default_read_no_feed_and_no_backup_but_a_file() -> Result<()> {
     let mut scene = Scene::of(&["n1", "n2"]).await?;
     scene.start(0, "ready").await?;
     // It commits nothing once it is fenced, so the archive has the row from before.
@@ -387,5 +387,5 @@ async fn a_fenced_primary_gives_no_feed_and_no_backup_but_a_file() -> Result<()>
     wait_state(&mut scene.nodes[0], "fenced").await?;
     scene.nodes[1].kill()?;
     // It cannot record a slot for a new peer either.
-    scene.expect(0, "sql forwarded archive warned").await
+    scene.expect(0, "forwarded archive warned").await
 }
