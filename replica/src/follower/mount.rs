@@ -5,6 +5,8 @@
 //! of this node, the streams it serves. Each of them must let go of it when the value
 //! changes; closing waits for that, because the directory's lock goes with the last holder.
 
+use std::fs::File;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -16,6 +18,8 @@ use tokio::sync::watch;
 
 /// How long closing waits for those who still hold the engine.
 const CLOSE_DEADLINE: Duration = Duration::from_secs(30);
+/// Closing then waits at most so long for the directory's lock.
+const RELEASE_MAX: Duration = Duration::from_secs(2);
 
 type Observer = Box<dyn Fn(&Arc<Engine>, bool) + Send + Sync>;
 
@@ -92,6 +96,7 @@ impl Mount {
             match Arc::try_unwrap(engine) {
                 Ok(last) => {
                     drop(last);
+                    await_release(&self.options.data_dir);
                     return Ok(());
                 }
                 Err(held) if Instant::now() < deadline => {
@@ -117,5 +122,34 @@ impl Mount {
     /// Blocks.
     pub fn rejoin(&self, batch: &Spool, fork: Seq) -> Result<Applied> {
         rejoin::install(&self.options, batch, fork)
+    }
+}
+
+/// Waits until a closed engine has released its directory. A thread that is ending may hold the store a moment longer
+/// than the engine, and the next opening would then fail.
+pub fn await_release(dir: &Path) {
+    let (path, began) = (dir.join("LOCK"), Instant::now());
+    let is_held = || File::open(&path).is_ok_and(|it| it.try_lock_shared().is_err());
+    while is_held() && began.elapsed() < RELEASE_MAX {
+        std::thread::sleep(RELEASE_MAX / 200);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tidegate_engine::disk::lock_dir;
+
+    use super::*;
+
+    #[test]
+    fn a_directory_can_be_opened_once_its_late_holder_has_let_go() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let lock = lock_dir(dir.path()).expect("the lock");
+        std::thread::spawn(move || {
+            std::thread::sleep(Duration::from_millis(50));
+            drop(lock);
+        });
+        await_release(dir.path());
+        lock_dir(dir.path()).expect("the lock is free");
     }
 }

@@ -19,7 +19,7 @@ use std::io::{ErrorKind, Write};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tidegate_engine::disk::{DATABASE_FILE, create_dir, sync_dir};
@@ -29,6 +29,7 @@ use tidegate_engine::protocol::Protocol;
 use tidegate_engine::snapshot::quarantine::QUARANTINE_DIR;
 use tidegate_engine::store::high_water::HighWater;
 use tidegate_engine::{ReadView, Result, Seq, Store, clock, damage, oldest_release};
+use tidegate_replica::follower::mount::await_release;
 
 use crate::model::ledger::{Fault, Mark};
 use crate::model::name::Id;
@@ -37,7 +38,6 @@ use crate::model::name::Id;
 pub const DATABASES_DIR: &str = "databases";
 const INCOMING_DIR: &str = "incoming";
 const UNUSED: &str = "unused";
-const RELEASE_MAX: Duration = Duration::from_secs(2);
 
 /// The file of a database with nothing but empty internal tables, once this process has made one.
 static BLANK: OnceLock<Vec<u8>> = OnceLock::new();
@@ -211,7 +211,7 @@ impl Files {
     fn inspect(&self, id: Id, known: Option<Mark>) -> Result<(Option<Mark>, Option<Fault>)> {
         let (mut mark, mut owner) = (None, None);
         if !self.is_blank(id) {
-            self.await_release(id);
+            await_release(&self.dir(id));
             let store = Store::open(&self.dir(id))?;
             mark = read_mark(&store)?;
             owner = meta::cluster_id(&mut *store.kept_reader_for(Purpose::Local)?)?;
@@ -233,15 +233,6 @@ impl Files {
             is_rolled_back
                 .then(|| Fault::Missing(format!("its files were rolled back, to position {seq}"))),
         ))
-    }
-
-    /// An engine keeps its lock until its last user has let go, which may be a moment after it has closed.
-    fn await_release(&self, id: Id) {
-        let (path, began) = (self.dir(id).join("LOCK"), Instant::now());
-        let is_held = || std::fs::File::open(&path).is_ok_and(|it| it.try_lock_shared().is_err());
-        while is_held() && began.elapsed() < RELEASE_MAX {
-            std::thread::sleep(RELEASE_MAX / 200);
-        }
     }
 
     fn is_blank(&self, id: Id) -> bool {
