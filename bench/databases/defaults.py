@@ -19,10 +19,20 @@ sys.path.append(str(Path(__file__).resolve().parents[1]))
 
 from delays.delaying import Delays
 from freshness import ROUTE, measure
-from hosting import FAILURES, FILL, READ, TABLE, WRITE, Hosting, insist, order, run, seconds
-
 from harness.servers import Node
 from harness.waiting import wait_for
+from hosting import (
+    FAILURES,
+    FILL,
+    READ,
+    TABLE,
+    WRITE,
+    Hosting,
+    insist,
+    order,
+    run,
+    seconds,
+)
 
 INSERT = "INSERT INTO items (v) VALUES ('a row')"
 SYNC_MS = 50

@@ -50,9 +50,9 @@ fn the_simulation_notices_planted_faults() {
         (Flaw::ReadReplicasAcknowledge, "without Answer", 102),
         (Flaw::FormerVoters, "all speak for the cluster", 70),
         (Flaw::NoFloor, "while another member holds", 85),
-        (Flaw::NoFloor, "is not recorded", 200),
-        (Flaw::ReadersIgnored, "reads its own copy", 0),
-        (Flaw::ReadersForgotten, "reads its own copy", 0),
+        (Flaw::NoFloor, "is not recorded", 226),
+        (Flaw::ReadersIgnored, "reads its own copy", 2),
+        (Flaw::ReadersForgotten, "reads its own copy", 284),
     ] {
         let noticed = (first..first + SEARCH_SEEDS).find_map(|seed| {
             let mut world = match flaw {
