@@ -160,6 +160,8 @@ impl Drill {
                 drop(self.site.take(&case.node));
                 self.replace_cluster().await?;
                 self.end_faults()?;
+                // A canary that was created in the second before the damage is not in the archive.
+                self.agreed_canary(case.choice.database).await?;
             }
             (Some(_), None) if shape.is_managed() => self.help_election().await?,
             (Some(other), None) if case.is_primary => {
