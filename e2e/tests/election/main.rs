@@ -15,6 +15,8 @@ use world::{Flaw, Tally, World};
 
 /// A planted fault must be noticed within so many seeds.
 const SEARCH_SEEDS: u64 = 500;
+/// Few schedules lose a write that a voter remembers. This one does.
+const LOSS_SEED: u64 = 226;
 
 #[test]
 fn members_with_wrong_clocks_choose_one_primary_at_a_time_that_holds_what_was_answered() {
@@ -38,7 +40,8 @@ fn a_damaged_copy_loses_no_acknowledged_write_and_is_rebuilt() {
 
 #[test]
 fn disks_that_go_back_lose_no_write_that_a_voter_remembers_and_a_member_holds() {
-    if let Some(all) = run_all(World::going_back) {
+    if let Some(mut all) = run_all(World::going_back) {
+        all.add(&run(World::going_back(LOSS_SEED), LOSS_SEED, false));
         assert!(all.gone_back > 0 && all.held_back > 0 && all.recorded_losses > 0);
     }
 }
@@ -50,7 +53,7 @@ fn the_simulation_notices_planted_faults() {
         (Flaw::ReadReplicasAcknowledge, "without Answer", 102),
         (Flaw::FormerVoters, "all speak for the cluster", 70),
         (Flaw::NoFloor, "while another member holds", 85),
-        (Flaw::NoFloor, "is not recorded", 226),
+        (Flaw::NoFloor, "is not recorded", LOSS_SEED),
         (Flaw::ReadersIgnored, "reads its own copy", 2),
         (Flaw::ReadersForgotten, "reads its own copy", 284),
     ] {
