@@ -15,8 +15,10 @@ use crate::source::followers::FollowerStatus;
 const JOINS_WITHIN: Duration = Duration::from_secs(1);
 /// It goes on without one that has lacked a commit for longer.
 const DELAY_MAX: Duration = Duration::from_secs(2);
+/// It waits only so long for one that was sent the commit and says nothing. A replica with a slow disk still sends heartbeats.
+const SILENCE_MAX: Duration = Duration::from_millis(750);
 /// It looks this often whether one has, because a frozen replica causes no event.
-const PACE_PERIOD: Duration = Duration::from_millis(250);
+const PACE_PERIOD: Duration = Duration::from_millis(100);
 
 /// All followers of a node, by name.
 pub type Register = BTreeMap<NodeId, FollowerStatus>;
@@ -102,9 +104,10 @@ impl Awaited {
             }
             let pace = self.paces.get_mut(node).expect("it was entered above");
             let delay = now - pace.since;
+            let silence = now.saturating_duration_since(status.heard).min(delay);
             if status.applied >= pace.goal {
                 *pace = next(pace.is_awaited || delay <= JOINS_WITHIN || status.applied >= head);
-            } else if delay > DELAY_MAX {
+            } else if delay > DELAY_MAX || (silence > SILENCE_MAX && status.sent >= pace.goal) {
                 pace.is_awaited = false;
             }
             if pace.is_awaited && bound.is_none_or(|it| status.applied < it) {
@@ -175,5 +178,23 @@ mod tests {
         assert_eq!(bound(3500, 12, &[(2, 12, true), (3, 9, true)]), Some(9));
         assert_eq!(bound(3700, 12, &[(2, 12, true), (3, 9, true)]), Some(12));
         assert_eq!(bound(3800, 13, &[(2, 12, false), (3, 9, true)]), None);
+    }
+
+    #[test]
+    fn a_static_primary_gives_up_a_silent_replica_sooner_than_a_slow_one() {
+        let start = Instant::now();
+        let at = |ms| start + Duration::from_millis(ms);
+        let waits_after_a_second = |sent, heard| {
+            let (mut awaited, mut all) = (Awaited::default(), register(&[(2, 5, true)]));
+            awaited.bound_of_attached(&all, Seq::new(5), start);
+            awaited.bound_of_attached(&all, Seq::new(6), start);
+            for status in all.values_mut() {
+                (status.sent, status.heard) = (Seq::new(sent), at(heard));
+            }
+            (awaited.bound_of_attached(&all, Seq::new(6), at(1000))).is_some()
+        };
+        assert!(!waits_after_a_second(6, 0));
+        assert!(waits_after_a_second(6, 500), "it is still applying");
+        assert!(waits_after_a_second(5, 0), "the batch is still being sent");
     }
 }

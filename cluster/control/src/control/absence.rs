@@ -28,6 +28,8 @@ pub(super) struct Signs {
     pub is_busy: bool,
     /// The replica lacks a named database that it must have, such as a new catalog.
     pub is_unfit: bool,
+    /// The replica has stopped asking for read leases, and its stream has ended or is silent.
+    pub has_lapsed: bool,
 }
 
 /// A primary keeps this for one epoch.
@@ -40,6 +42,9 @@ pub(super) struct Absences {
 impl Absences {
     /// Replaces the silence of a replica with the time for which it has been away without an excuse.
     pub fn judge(&mut self, replica: &mut Replica, signs: Signs, now: Instant) {
+        if signs.has_lapsed {
+            (replica.is_attached, replica.differs) = (false, true);
+        }
         if signs.is_unfit {
             let since = *self.unfit_since.entry(replica.member).or_insert(now);
             replica.is_attached = false;
@@ -90,7 +95,17 @@ mod tests {
             is_well,
             is_busy,
             is_unfit,
+            has_lapsed: false,
         }
+    }
+
+    #[test]
+    fn a_replica_whose_read_lease_has_lapsed_is_given_up_at_once() {
+        let lapsed = Signs {
+            has_lapsed: true,
+            ..signs(true, false, false)
+        };
+        assert_eq!(alone_at(|_| (replica(2, 9), lapsed)), Some(0));
     }
 
     #[test]

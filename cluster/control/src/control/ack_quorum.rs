@@ -18,7 +18,7 @@ use super::quorum::MemberId;
 use super::replica::Replica;
 use super::state::State;
 
-/// A replica that is away for longer is not waited for. A restart is shorter.
+/// A replica that is away for longer is not waited for. One whose read lease has lapsed is given up sooner.
 const AWAY_MAX: Duration = Duration::from_secs(2);
 /// One that follows and is about to join is waited for as long as this.
 const JOINING_MAX: Duration = Duration::from_secs(15);

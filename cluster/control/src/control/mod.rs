@@ -208,6 +208,8 @@ pub struct Control {
     started: Instant,
     /// This is locked while [`Parts::read_lease`] changes, so that no late grant undoes a promise.
     own_read_lease: Mutex<()>,
+    /// Each member has last asked this node for a read lease at this moment. `None` means that it has returned its lease.
+    lease_questions: Mutex<BTreeMap<MemberId, Option<Instant>>>,
     named: OnceLock<Arc<dyn NamedDatabases>>,
     /// The runtime that serves clients and replication.
     workers: Handle,
@@ -293,6 +295,7 @@ impl Control {
             terms,
             cluster: config.cluster.clone(),
             own_read_lease: Mutex::default(),
+            lease_questions: Mutex::default(),
             started: Instant::now(),
             addresses,
             rollback: watch::Sender::default(),

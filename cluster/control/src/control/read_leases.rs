@@ -9,6 +9,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use tidegate_node::deadlines;
 use tidegate_replica::source::awaited::Reader;
 use tidegate_replica::source::caller::Caller;
 use tokio_util::sync::CancellationToken;
@@ -99,7 +100,8 @@ impl Control {
             let reached = tokio::time::timeout(length / RENEWALS, reached).await;
             reached.is_ok_and(|it| it.is_ok())
         });
-        let holds = holds.await == Ok(true);
+        // The next question must not wait for busy workers, because the primary takes it for a sign of life.
+        let holds = tokio::time::timeout(length / 2, holds).await == Ok(Ok(true));
         let _changing = self.own_read_lease.lock();
         let may_read = holds && self.local_voter.promised() <= epoch;
         let now = Instant::now();
@@ -144,6 +146,7 @@ impl Control {
         epoch: u64,
         reader: Reader,
     ) -> Option<ReadGrant> {
+        (self.lease_questions.lock()).insert(reader.member, Some(Instant::now()));
         let control = self.clone();
         let granted = self.on_workers(async move {
             let engine = control.parts.engine.get().filter(|it| {
@@ -156,6 +159,20 @@ impl Control {
             acknowledged: acknowledged.get(),
             length,
         })
+    }
+
+    pub(super) fn take_back_read_lease(&self, reader: Reader) {
+        self.parts.followers.release_read_lease(reader);
+        self.lease_questions.lock().insert(reader.member, None);
+    }
+
+    /// Returns whether a member has returned its lease, or has asked for none for the length of one. A member asks
+    /// also while it lags. It does wait for each answer, which this node's workers give.
+    pub(super) fn has_lapsed(&self, member: MemberId) -> bool {
+        let is_over = |asked: Instant| {
+            asked.elapsed() > self.terms.reading() && !deadlines::workers_are_busy()
+        };
+        (self.lease_questions.lock().get(&member)).is_some_and(|it| it.is_none_or(is_over))
     }
 
     /// Returns for how long each member may still hold a lease of this node. One that has just started does not know

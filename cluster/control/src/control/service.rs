@@ -230,8 +230,7 @@ impl Served for Service {
                 encode(&control.grant_read_lease(epoch, reader).await)
             }
             WordCall::Return { reader } => {
-                let reader = control.reader(&caller, reader)?;
-                control.parts.followers.release_read_lease(reader);
+                control.take_back_read_lease(control.reader(&caller, reader)?);
                 encode(&())
             }
         }

@@ -5,6 +5,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 
 use tidegate_databases::migration_text::tokens::first_words;
 use tidegate_engine::names::quote;
+use tidegate_engine::sentences::Mistake;
 use tidegate_engine::{Value, request_cost};
 use tidegate_front::error::WireError;
 use tidegate_front::session::Session;
@@ -193,7 +194,7 @@ fn compare(ours: &Tables, theirs: &Tables) -> Result<()> {
 
 /// Names the flag in an error that the setting may have caused.
 pub(super) fn advised(error: WireError) -> WireError {
-    match error.code.is_constraint() || error.message.to_lowercase().contains("foreign") {
+    match error.code.is_constraint() || Mistake::of(&error.message) == Mistake::UnfitParentKey {
         true => unproven(error),
         false => error,
     }

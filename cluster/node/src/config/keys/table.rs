@@ -110,7 +110,7 @@ pub const KEYS: &[Key] = &[
         Kind::Choice(&["auto", "go_on", "wait"]),
         "\"auto\"",
         "What a managed cluster does when fewer replicas are available than `ack` requires. `wait`: refuse writes \
-         until a replica is back. `go_on`: after two seconds remove the missing replica from the in-sync set and \
+         until a replica is back. `go_on`: after about a second remove the missing replica from the in-sync set and \
          wait only for the others; writes acknowledged meanwhile may be on one disk only. Auto: `go_on` if `ack` is \
          `auto` and fewer than three members hold data, and otherwise `wait`.",
     ),
