@@ -38,8 +38,8 @@ INSERT = "INSERT INTO items (v) VALUES ('a row')"
 SYNC_MS = 50
 # The writer whose pauses are measured waits so long between its writes.
 PERIOD = 0.01
-# After this time a replica that has returned holds a read lease again.
-SETTLING = 1.5
+# After this time a replica that has returned holds a read lease again, and a new primary no longer expects one.
+SETTLING = 2.5
 Figures = Iterator[tuple[str, float]]
 
 

@@ -17,6 +17,7 @@ use tonic::Status;
 
 use super::Control;
 use super::quorum::MemberId;
+use super::replica::Replica;
 use super::wire::{ReadGrant, WordCall};
 
 /// A holder asks so many times within one lease.
@@ -166,13 +167,14 @@ impl Control {
         self.lease_questions.lock().insert(reader.member, None);
     }
 
-    /// Returns whether a member has returned its lease, or has asked for none for the length of one. A member asks
-    /// also while it lags. It does wait for each answer, which this node's workers give.
-    pub(super) fn has_lapsed(&self, member: MemberId) -> bool {
-        let is_over = |asked: Instant| {
-            asked.elapsed() > self.terms.reading() && !deadlines::workers_are_busy()
-        };
-        (self.lease_questions.lock().get(&member)).is_some_and(|it| it.is_none_or(is_over))
+    /// Returns whether a replica has returned its lease or has asked for none for the length of one, and says nothing on
+    /// a stream either. A member asks also while it lags. It does wait for each answer, which this node's workers give.
+    pub(super) fn is_gone(&self, replica: &Replica) -> bool {
+        let lease = self.terms.reading();
+        let is_over = |asked: Instant| asked.elapsed() > lease && !deadlines::workers_are_busy();
+        let asked = self.lease_questions.lock().get(&replica.member).copied();
+        asked.is_some_and(|it| it.is_none_or(is_over))
+            && (!replica.is_attached || replica.silence > lease)
     }
 
     /// Returns for how long each member may still hold a lease of this node. One that has just started does not know

@@ -342,9 +342,10 @@ impl Control {
         asked: Asked,
     ) -> Option<Vec<Seen>> {
         let seen = || self.named().map(|it| it.replicas());
+        // A frozen replica stays level while nobody writes to `default`, and writes would wait for it as a candidate.
         let level = replicas
             .iter()
-            .filter(|it| it.is_level(state) && state.admits(asked));
+            .filter(|it| it.is_level(state) && state.admits(asked) && !self.is_gone(it));
         full.review(
             state,
             &level.map(|it| it.member).collect(),
@@ -401,10 +402,7 @@ impl Control {
             // As in `default`, a write waits for a member no longer than that member's read lease lasts.
             let readers = self.parts.followers.read_leases_left();
             for it in blamed.iter_mut().filter(|_| state.ack > 0) {
-                // The delay is known only half a second after a write, so a member that is gone does not get all of it.
-                let is_gone = !it.delay.is_zero() && self.has_lapsed(it.member);
-                let is_late = is_gone || it.delay > self.terms.reading();
-                it.is_unfit |= is_late && !readers.contains_key(&it.member);
+                it.is_unfit |= it.delay > self.terms.reading() && !readers.contains_key(&it.member);
             }
             if let Some(member) = full.worst(state, &blamed) {
                 counting.dismiss(state, &joinable, engine.held(), member);
@@ -525,8 +523,7 @@ impl Control {
                     || deadlines::workers_are_busy()
                     || looked.is_some_and(|it| it.is_busy),
                 is_unfit,
-                has_lapsed: self.has_lapsed(member)
-                    && (!replica.is_attached || replica.silence > self.terms.reading()),
+                has_lapsed: self.is_gone(replica),
             };
             reign.absences.judge(replica, signs, Instant::now());
         }
