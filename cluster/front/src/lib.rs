@@ -254,7 +254,7 @@ impl Frontend {
         let (mut of_epoch, mut of_seq) = (itoa::Buffer::new(), itoa::Buffer::new());
         let (epoch, seq) = (of_epoch.format(epoch), of_seq.format(seq.get()));
         let text = [status.cluster_id.as_str(), epoch, seq].join(":");
-        HeaderValue::from_str(&text).expect("hexadecimal digits and numbers are visible ASCII")
+        HeaderValue::try_from(text).expect("hexadecimal digits and numbers are visible ASCII")
     }
 
     /// Tells a client where the answer stands.

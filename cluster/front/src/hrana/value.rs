@@ -142,7 +142,8 @@ pub fn write_string(out: &mut Vec<u8>, text: &str) {
             .fold(false, |any, byte| any | may_escape(*byte))
     };
     let first = 16 * bytes.as_chunks().0.iter().take_while(is_plain).count();
-    for (at, byte) in (first..).zip(&bytes[first..]) {
+    let rest = (first..).zip(&bytes[first..]);
+    for (at, byte) in rest.filter(|(_, byte)| may_escape(**byte)) {
         let (escape, length): (&[u8], usize) = match byte {
             b'"' => (br#"\""#, 1),
             b'\\' => (br"\\", 1),

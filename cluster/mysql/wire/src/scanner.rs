@@ -29,54 +29,6 @@ const NEGATED: [&str; 5] = ["IN", "LIKE", "BETWEEN", "REGEXP", "RLIKE"];
 const ABOUT_ROWS: [&str; 7] = [
     "SELECT", "INSERT", "UPDATE", "DELETE", "REPLACE", "WITH", "DO",
 ];
-/// Behind these words a string is a name or an option.
-const NOT_A_VALUE: [&str; 10] = [
-    "AS",
-    "SEPARATOR",
-    "INTERVAL",
-    "ESCAPE",
-    "COLLATE",
-    "USING",
-    "CHARSET",
-    "DATE",
-    "TIME",
-    "TIMESTAMP",
-];
-
-/// Behind these words it is one; behind any other, `SELECT price 'p'`, it is a name.
-const BEFORE_A_VALUE: [&str; 31] = [
-    "SELECT",
-    "DISTINCT",
-    "ALL",
-    "LIKE",
-    "REGEXP",
-    "RLIKE",
-    "AND",
-    "OR",
-    "XOR",
-    "NOT",
-    "WHERE",
-    "WHEN",
-    "THEN",
-    "ELSE",
-    "CASE",
-    "BETWEEN",
-    "BY",
-    "ON",
-    "HAVING",
-    "DIV",
-    "MOD",
-    "BINARY",
-    "IN",
-    "DO",
-    "SQL_NO_CACHE",
-    "IS",
-    "LEADING",
-    "TRAILING",
-    "BOTH",
-    "FROM",
-    "FOR",
-];
 
 /// In longer texts numbers stay where they are: an INSERT of thousands of rows has no plan to be found again.
 const NUMBERS_BYTES_MAX: usize = 8 << 10;
@@ -108,6 +60,30 @@ pub enum Last {
     /// Behind a closing parenthesis or a name it is an alias.
     Named,
     Other,
+}
+
+impl Last {
+    /// Returns what a string is behind this word. Behind most words, as in `SELECT price 'p'`, it is a name.
+    fn word(word: &[u8]) -> Self {
+        let mut buffer = [0; "SQL_NO_CACHE".len()];
+        let Some(upper) = buffer.get_mut(..word.len()) else {
+            return Self::Named;
+        };
+        for (to, from) in upper.iter_mut().zip(word) {
+            *to = from.to_ascii_uppercase();
+        }
+        match &*upper {
+            b"AS" | b"SEPARATOR" | b"INTERVAL" | b"ESCAPE" | b"COLLATE" | b"USING" | b"CHARSET"
+            | b"DATE" | b"TIME" | b"TIMESTAMP" => Self::Option,
+            b"SELECT" | b"DISTINCT" | b"ALL" | b"LIKE" | b"REGEXP" | b"RLIKE" | b"AND" | b"OR"
+            | b"XOR" | b"NOT" | b"WHERE" | b"WHEN" | b"THEN" | b"ELSE" | b"CASE" | b"BETWEEN"
+            | b"BY" | b"ON" | b"HAVING" | b"DIV" | b"MOD" | b"BINARY" | b"IN" | b"DO"
+            | b"SQL_NO_CACHE" | b"IS" | b"LEADING" | b"TRAILING" | b"BOTH" | b"FROM" | b"FOR" => {
+                Self::Other
+            }
+            _ => Self::Named,
+        }
+    }
 }
 
 pub struct Scanner<'a> {
@@ -520,12 +496,7 @@ impl<'a> Scanner<'a> {
             Some(depth) if depth == self.depth && is(&"FROM") => self.select_list = None,
             _ => {}
         }
-        let last = match () {
-            () if NOT_A_VALUE.iter().any(is) => Last::Option,
-            () if BEFORE_A_VALUE.iter().any(is) => Last::Other,
-            () => Last::Named,
-        };
-        self.copy(word.len(), last);
+        self.copy(word.len(), Last::word(word));
     }
 
     /// True when the NOT that begins here is an operator by itself.

@@ -9,7 +9,7 @@ use tidegate_sql::Value;
 
 use super::control;
 use super::literals::{Slot, Statement};
-use super::words::{Kind, Word, words};
+use super::words::{Kind, Word, each_word, words};
 
 /// Most words of a SET, and most items of a question.
 const WORDS_MAX: usize = 4_000;
@@ -139,15 +139,15 @@ impl SessionCommand {
     /// Reads a statement; `None` for one about tables.
     pub fn read(statement: &Statement) -> Result<Option<Self>, MysqlError> {
         let sql = &statement.shape;
-        let first = words(sql, 1);
-        let Some(first) = first.first() else {
+        let mut all = each_word(sql);
+        let Some(first) = &all.next() else {
             return Ok(None);
         };
         if first.is("SET") {
             return set(sql).map(Some);
         }
         if first.is("SELECT") {
-            return Ok(ask(statement).map(Self::Ask));
+            return Ok(all.next().and_then(|it| ask(statement, it)).map(Self::Ask));
         }
         if first.is("SHOW") {
             return show(sql);
@@ -317,10 +317,9 @@ fn transaction<'a, 'b>(words: &'b [Word<'a>]) -> Option<(&'static str, &'b [Word
 }
 
 /// `None` where anything else is asked for.
-fn ask(statement: &Statement) -> Option<Vec<Item>> {
+fn ask(statement: &Statement, first: Word<'_>) -> Option<Vec<Item>> {
     let sql = &statement.shape;
     // Nearly every SELECT is about tables, which its first item tells.
-    let first = *words(sql, 2).get(1)?;
     let asks = matches!(statement.slots.first(), Some(Slot::Variable(_))) && first.is("?");
     if !asks && !FUNCTIONS.iter().any(|function| first.is(function)) {
         return None;

@@ -21,7 +21,7 @@ use tidegate_mysql_wire::general::{General, general};
 use tidegate_mysql_wire::reply::Answer;
 use tidegate_mysql_wire::session_commands::Begin;
 use tidegate_mysql_wire::uses::Uses;
-use tidegate_mysql_wire::words::words;
+use tidegate_mysql_wire::words::{each_word, words};
 
 use super::{Destination, Execution};
 use crate::MysqlServer;
@@ -404,5 +404,5 @@ fn make(
 }
 
 fn is_show(shape: &str) -> bool {
-    words(shape, 1).iter().any(|word| word.is("SHOW"))
+    each_word(shape).next().is_some_and(|word| word.is("SHOW"))
 }
