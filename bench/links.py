@@ -24,7 +24,7 @@ from harness.hrana import Hrana
 from harness.ports import HOST
 from harness.servers import Node, pair, single_node
 
-INSIDE = "TIDEGATE_BENCH_NAMESPACE"
+INSIDE = "TIDEGATE_TEST_BENCH_NAMESPACE"
 WRITERS = 16
 
 

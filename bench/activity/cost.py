@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures what statistics and an open dashboard cost: bench/activity/cost.py TIDEGATE BASELINE TIDEGATE_BENCH [PAIRS]
+"""Measures what statistics and an open dashboard cost: bench/activity/cost.py TIDEGATE BASELINE TIDEGATE_TEST_BENCH [PAIRS]
 
 Statistics cannot be turned off, so BASELINE is a build without them, and the figure is an upper bound: it includes
 every other change since. The two builds take turns under one load, in fresh pairs of nodes. A browser would slow both

@@ -16,7 +16,7 @@ from .sessions import Rows, Session, SqlError
 from .waiting import DEADLINE_SECONDS
 
 CACHE = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache"))
-MYSQL8 = Path(os.environ.get("TIDEGATE_MYSQL8", CACHE / "tidegate/mysql-8.4")) / "bin"
+MYSQL8 = Path(os.environ.get("TIDEGATE_TEST_MYSQL8", CACHE / "tidegate/mysql-8.4")) / "bin"
 
 
 class MariaDB(Server):

@@ -10,8 +10,8 @@ use tidegate_engine::adapter::Database;
 
 use crate::bed::{Bed, integers, run, run_all, texts};
 
-const PART: &str = "TIDEGATE_FACTS_PART";
-const FILE: &str = "TIDEGATE_FACTS_FILE";
+const PART: &str = "TIDEGATE_TEST_FACTS_PART";
+const FILE: &str = "TIDEGATE_TEST_FACTS_FILE";
 /// How often the writer is killed. The long run (255 times) was made by hand.
 const KILLS: u64 = 4;
 

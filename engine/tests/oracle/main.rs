@@ -6,10 +6,10 @@
 //! are. Queries are also respelled and nested (`variants`). A
 //! difference is made as small as it can be (`shrink`) and printed as a script to paste.
 //!
-//! `TIDEGATE_ORACLE_SCRIPT=my.sql` runs a script of one's own on both and prints their answers.
-//! `TIDEGATE_ORACLE_AS_WRITTEN=1` turns the rewrites for speed off, and `TIDEGATE_ORACLE_THREADS` sets the number of threads.
-//! `TIDEGATE_ORACLE_REFUSALS=1` prints a script for each refusal, to try on an earlier release, and
-//! `TIDEGATE_ORACLE_SHRINK_MS` sets the time for making a script smaller.
+//! `TIDEGATE_TEST_ORACLE_SCRIPT=my.sql` runs a script of one's own on both and prints their answers.
+//! `TIDEGATE_TEST_ORACLE_AS_WRITTEN=1` turns the rewrites for speed off, and `TIDEGATE_TEST_ORACLE_THREADS` sets the number of threads.
+//! `TIDEGATE_TEST_ORACLE_REFUSALS=1` prints a script for each refusal, to try on an earlier release, and
+//! `TIDEGATE_TEST_ORACLE_SHRINK_MS` sets the time for making a script smaller.
 
 mod answer;
 mod functions;
@@ -92,7 +92,7 @@ fn number(name: &str) -> Option<u64> {
 }
 
 fn ask(case: fn(u64) -> Case, fixed_seed: u64, count: u64) {
-    if let Some(path) = std::env::var_os("TIDEGATE_ORACLE_SCRIPT") {
+    if let Some(path) = std::env::var_os("TIDEGATE_TEST_ORACLE_SCRIPT") {
         let script = std::fs::read_to_string(path).expect("a file of SQL");
         return Judge::new().run(&script);
     }
@@ -129,7 +129,7 @@ fn run(case: fn(u64) -> Case, seeds: Range<u64>) -> Tally {
         tally
     };
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
-    let cores = number("TIDEGATE_ORACLE_THREADS").unwrap_or(cores as u64);
+    let cores = number("TIDEGATE_TEST_ORACLE_THREADS").unwrap_or(cores as u64);
     std::thread::scope(|scope| {
         let workers: Vec<_> = (0..cores).map(|_| scope.spawn(work)).collect();
         let mut all = Tally::default();
@@ -249,7 +249,7 @@ fn note(seed: u64, script: Script, verdict: Verdict, judge: &mut Judge, tally: &
         Verdict::Skipped(cause) => *tally.skipped.entry(cause).or_default() += 1,
         Verdict::Open(cause) => *tally.open.entry(cause).or_default() += 1,
         Verdict::Refused(reason) => {
-            if number("TIDEGATE_ORACLE_REFUSALS").is_some() {
+            if number("TIDEGATE_TEST_ORACLE_REFUSALS").is_some() {
                 println!("-- refused in seed {seed}: {reason}\n{script}");
             }
             *tally.refused.entry(reason).or_default() += 1;
@@ -265,7 +265,7 @@ fn note(seed: u64, script: Script, verdict: Verdict, judge: &mut Judge, tally: &
                 _ => false,
             };
             let time =
-                number("TIDEGATE_ORACLE_SHRINK_MS").map_or(SHRINK_MAX, Duration::from_millis);
+                number("TIDEGATE_TEST_ORACLE_SHRINK_MS").map_or(SHRINK_MAX, Duration::from_millis);
             let script = shrink::shrink(script, time, shows);
             tally.differs(seed, script, smallest);
         }

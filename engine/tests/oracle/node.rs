@@ -32,7 +32,8 @@ impl Node {
         let mut options = patient_options(dir.path().join("d"));
         options.synchronous = Synchronous::Normal;
         options.readers = 1;
-        options.limits.query_rewrites = std::env::var_os("TIDEGATE_ORACLE_AS_WRITTEN").is_none();
+        options.limits.query_rewrites =
+            std::env::var_os("TIDEGATE_TEST_ORACLE_AS_WRITTEN").is_none();
         options.statement_time_max = TIME_MAX;
         let engine = Engine::open(options).expect("an empty directory");
         engine.start_primary("n1", "oracle").expect("it may write");

@@ -280,7 +280,7 @@ impl Shape {
     /// The lease in seconds, or zero for the daemon's own. A busy machine needs a longer one.
     pub fn lease(self) -> u64 {
         let is_busy = self.has_shards || self.dense.is_some();
-        number("TIDEGATE_DRILL_LEASE", 3 * u64::from(is_busy))
+        number("TIDEGATE_TEST_DRILL_LEASE", 3 * u64::from(is_busy))
     }
 
     /// The writers pause longer.

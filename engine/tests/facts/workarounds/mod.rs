@@ -15,7 +15,7 @@ use tidegate_engine::statement_gate::GateWorkaround;
 use case::{Case, Step};
 
 /// Names the case that a child process runs on the bare engine.
-const CHILD: &str = "TIDEGATE_FACTS_CASE";
+const CHILD: &str = "TIDEGATE_TEST_FACTS_CASE";
 const ABORTS: &str = "ends the process";
 
 #[test]

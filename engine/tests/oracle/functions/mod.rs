@@ -2,7 +2,7 @@
 //!
 //! `signatures` says which kinds of `arguments` a function takes, `places` puts a call into statements, and `pair` runs
 //! and compares them. A function that SQLite lacks, or that has no fixed result, must only not panic. A run goes on
-//! after a difference, and ends with a tally by function. `TIDEGATE_ORACLE_FUNCTIONS="round ->>"` calls only these.
+//! after a difference, and ends with a tally by function. `TIDEGATE_TEST_ORACLE_FUNCTIONS="round ->>"` calls only these.
 
 mod aggregates;
 mod arguments;
@@ -84,12 +84,12 @@ fn chains_of_json_calls_give_sqlites_answers() {
 
 /// The bounds hold for all functions together, and not for a few chosen ones.
 fn bound(pair: &Pair, skipped_percent_max: u32, excused_percent_max: u32) {
-    if std::env::var_os("TIDEGATE_ORACLE_FUNCTIONS").is_none() {
+    if std::env::var_os("TIDEGATE_TEST_ORACLE_FUNCTIONS").is_none() {
         pair.cases.require(skipped_percent_max, excused_percent_max);
     }
 }
 
 fn is_chosen(name: &str) -> bool {
-    let chosen = std::env::var("TIDEGATE_ORACLE_FUNCTIONS").ok();
+    let chosen = std::env::var("TIDEGATE_TEST_ORACLE_FUNCTIONS").ok();
     chosen.is_none_or(|names| names.split(' ').any(|chosen| chosen == name))
 }

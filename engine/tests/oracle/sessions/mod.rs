@@ -21,7 +21,7 @@ const STATEMENTS: usize = 60;
 
 #[test]
 fn two_sessions_see_what_two_connections_of_sqlite_see() {
-    if let Some(path) = std::env::var_os("TIDEGATE_ORACLE_SCRIPT") {
+    if let Some(path) = std::env::var_os("TIDEGATE_TEST_ORACLE_SCRIPT") {
         let scripts = std::fs::read_to_string(path).expect("a file of SQL");
         return cases::same(&scripts);
     }
