@@ -36,16 +36,16 @@ pub struct MigrateArgs {
     /// Tool whose choice of files, order and markers apply. Default: recognised from the folder
     #[arg(long, value_parser = ["plain", "dbmate", "drizzle", "prisma", "npm-sqlite"])]
     format: Option<String>,
-    /// Setting with which each file begins. Default: a file is refused if its tool's setting would give other rows
+    /// Setting with which each file begins. Default: a file is refused if the two settings give different rows
     #[arg(long, value_parser = ["on", "off"])]
     foreign_keys: Option<String>,
     /// Records this file and the earlier ones without running them, and applies the later ones
     #[arg(long, value_name = "FILE")]
     baseline: Option<String>,
-    /// Runs the pending files although the history does not fit the folder
+    /// Runs the pending files although the history is missing, or does not fit the folder
     #[arg(long)]
     accept_history: bool,
-    /// File in which a comment only looks like the start of an undo part; may be repeated
+    /// File that runs as it is, although its name or a comment was refused; may be repeated
     #[arg(long, value_name = "FILE")]
     plain_file: Vec<String>,
     /// Encoding of files without a byte order mark. Default: UTF-8
@@ -63,9 +63,6 @@ pub struct MigrateArgs {
 
 pub(super) async fn run(mut args: MigrateArgs, output: Output) -> Result<Exit, Failure> {
     let (folder, node) = (args.folder()?, args.via.node()?);
-    for warning in &folder.warnings {
-        eprintln!("warning: {warning}");
-    }
     if !folder.passed_over.is_empty() {
         eprintln!("passed over: {}", folder.passed_over.join(", "));
     }

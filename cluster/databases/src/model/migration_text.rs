@@ -1,5 +1,6 @@
 //! The command `db migrate` and the node read the names and texts of migration files with these functions.
 
+pub mod directives;
 pub mod markers;
 pub mod tokens;
 pub mod undoing;

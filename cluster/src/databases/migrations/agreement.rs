@@ -208,38 +208,15 @@ impl<'a> Agreement<'a> {
         ))
     }
 
-    /// Says why another tool may have run a pending file, or would not run it.
+    /// Says why the folder's tool would not run a pending file.
     fn doubt(&self, file: &File) -> Option<String> {
-        if self.order.format == Some(Format::NpmSqlite)
-            && let Some(later) = self.applied.iter().find(|it| it.number() > file.number())
-        {
-            return Some(format!(
+        let later = self.applied.iter().find(|it| it.number() > file.number())?;
+        (self.order.format == Some(Format::NpmSqlite)).then(|| {
+            format!(
                 "npm's sqlite would pass over the file, because `{}` is applied",
                 later.name
-            ));
-        }
-        if !self.applied.is_empty() || !self.history.records.is_empty() {
-            return None;
-        }
-        let version = self.history.user_version;
-        if version != 0
-            && (file.number().is_some_and(|it| it <= version)
-                || file.sets_user_version_up_to(version))
-        {
-            return Some(format!(
-                "PRAGMA user_version is {version}, so another tool may have applied the file"
-            ));
-        }
-        if self.history.has_drizzle() && file.number() == Some(0) {
-            return Some(
-                "__drizzle_migrations has none of the folder's files, so they could run twice"
-                    .to_owned(),
-            );
-        }
-        let table = self.history.suspect.as_ref()?;
-        Some(format!(
-            "`{table}` seems to hold another tool's history, so the file could run twice"
-        ))
+            )
+        })
     }
 }
 

@@ -233,7 +233,7 @@ async fn atomically(session: &mut Session, file: &File, plan: &Plan) -> Result<(
     .run()
     .await?;
     match query(session, "COMMIT").await {
-        Err(error) if plan.keys != plan.keys_of_tool => Err(advised(error)),
+        Err(error) if plan.keys != plan.other_keys => Err(advised(error)),
         outcome => outcome.map(drop),
     }
 }

@@ -2,7 +2,8 @@
 
 use schemars::JsonSchema;
 use serde::Deserialize;
-use tidegate_databases::migration_text::markers::{Markers, UpPart, may_expect_keys_off};
+use tidegate_databases::migration_text::directives::{directive, placeholder};
+use tidegate_databases::migration_text::markers::{Markers, UpPart};
 use tidegate_databases::migration_text::tokens::{first_words, on_one_line, tokens};
 use tidegate_databases::migration_text::undoing::is_named_like_undo;
 use tidegate_databases::migration_text::{Format, digits_of};
@@ -31,9 +32,9 @@ pub(super) struct File {
     sql: String,
     /// Drizzle knows its files by this time, in milliseconds.
     pub drizzle_time: Option<i64>,
-    /// The caller vouches that a name or a comment which resembles an undo marker is an ordinary one.
+    /// The caller vouches that the file is meant to run as it is, whatever its name and its comments resemble.
     #[serde(default)]
-    plain: bool,
+    pub plain: bool,
 }
 
 pub(super) struct Plan {
@@ -46,8 +47,8 @@ pub(super) struct Plan {
     pub asks_for_keys: bool,
     /// This says for each statement whether foreign keys are on.
     pub keys: Vec<bool>,
-    /// This says the same of the file's own tool. It equals `keys` when the caller has chosen a setting.
-    pub keys_of_tool: Vec<bool>,
+    /// This says the same of a tool that begins with the other setting. It equals `keys` when the caller has chosen a setting.
+    pub other_keys: Vec<bool>,
     /// The caller has chosen this foreign key setting.
     chosen_keys: Option<bool>,
 }
@@ -134,13 +135,6 @@ impl File {
             .then(|| digits_of(&self.name))
     }
 
-    pub fn sets_user_version_up_to(&self, version: i64) -> bool {
-        let value = tokens(self.text(), false)
-            .skip_while(|it| it != "user_version")
-            .nth(2);
-        value.is_some_and(|it| it.parse::<i64>().is_ok_and(|it| it <= version))
-    }
-
     /// Tells whether the file has anything to run, so that a record without statements shows a baseline.
     pub fn has_statements(&self, format: Option<Format>) -> bool {
         let up = UpPart::of(self.text(), format.unwrap_or(Format::Plain));
@@ -182,6 +176,9 @@ impl File {
                 self.name
             )));
         }
+        if matches!(order.format, None | Some(Format::Plain)) && !self.plain {
+            self.check_text(&up.sql, is_mysql)?;
+        }
         let mut all = Vec::new();
         for part in up.sql.split("--> statement-breakpoint") {
             all.extend(match order.dialect {
@@ -200,37 +197,51 @@ impl File {
                 || (all.iter().take_while(|it| verb(it) == "pragma"))
                     .any(|it| keys_set_by(it) == Some(true)),
             keys: Vec::new(),
-            keys_of_tool: Vec::new(),
+            other_keys: Vec::new(),
             chosen_keys: order.foreign_keys,
         };
         let keys = plan.keys_for(&all, order);
-        let keys_of_tool = self
-            .keys_of_tool(&all, order, &plan)
-            .unwrap_or_else(|| keys.clone());
+        let other_keys = match is_mysql || order.foreign_keys.is_some() {
+            true => keys.clone(),
+            false => plan.opposite_of(&keys, &all, order),
+        };
         for (index, sql) in all.into_iter().enumerate() {
             if plan.keeps(&sql)? {
                 plan.statements.push(sql);
                 plan.keys.push(keys[index]);
-                plan.keys_of_tool.push(keys_of_tool[index]);
+                plan.other_keys.push(other_keys[index]);
             }
         }
         plan.begins_with_keys &= !plan.is_atomic || !plan.keys.contains(&false);
         Ok(plan)
     }
 
-    fn keys_of_tool(&self, all: &[String], order: &Order, plan: &Plan) -> Option<Vec<bool>> {
-        match order
-            .format
-            .filter(|_| !plan.is_mysql && order.foreign_keys.is_none())?
-        {
-            // Prisma runs a file outside a transaction.
-            Format::Prisma => Some(keys_in_sqlite(all, true)),
-            Format::Drizzle => None,
-            Format::Plain if !may_expect_keys_off(self.text()) => None,
-            _ if plan.is_atomic => Some(vec![false; all.len()]),
-            _ => Some(keys_in_sqlite(all, false)),
-        }
+    fn check_text(&self, sql: &str, is_mysql: bool) -> Result<()> {
+        let (found, what) = match (directive(sql, is_mysql), placeholder(sql, is_mysql)) {
+            (Some(comment), _) => (
+                comment.to_owned(),
+                "a directive of another tool, which Tidegate would ignore",
+            ),
+            (None, Some(name)) => (name, "a placeholder, which Tidegate would not replace"),
+            (None, None) => return Ok(()),
+        };
+        Err(refused(format!(
+            "`{found:.80}` looks like {what}: run that tool with `tidegate db each`, or pass --plain-file {} to run the \
+             file as it is",
+            self.name
+        )))
     }
+}
+
+/// Returns the setting of each statement of one transaction that begins with the keys on, and obeys the PRAGMAs.
+fn keys_from_on(all: &[String], order: &Order) -> Vec<bool> {
+    // Drizzle switches the keys on again after the first of several rebuilds.
+    let stays_off = order.format == Some(Format::Drizzle);
+    let follow = |on: &mut bool, sql: &String| {
+        *on = keys_set_by(sql).unwrap_or(*on) && (*on || !stays_off);
+        Some(*on)
+    };
+    all.iter().scan(true, follow).collect()
 }
 
 impl Plan {
@@ -238,17 +249,21 @@ impl Plan {
         if !self.is_atomic {
             return keys_in_sqlite(all, self.begins_with_keys);
         }
-        let settings = all.iter().map(|it| keys_set_by(it));
-        if order.foreign_keys != Some(true) {
-            return vec![self.begins_with_keys && settings.flatten().all(|on| on); all.len()];
+        if order.foreign_keys == Some(true) {
+            return keys_from_on(all, order);
         }
-        // Drizzle switches the keys on again after the first of several rebuilds.
-        let stays_off = order.format == Some(Format::Drizzle);
-        let follow = |on: &mut bool, set: Option<bool>| {
-            *on = set.unwrap_or(*on) && (*on || !stays_off);
-            Some(*on)
-        };
-        settings.scan(true, follow).collect()
+        let mut settings = all.iter().filter_map(|it| keys_set_by(it));
+        vec![self.begins_with_keys && settings.all(|on| on); all.len()]
+    }
+
+    /// No folder says with which setting its tool was run, so each file is also tried with the other.
+    fn opposite_of(&self, keys: &[bool], all: &[String], order: &Order) -> Vec<bool> {
+        match (self.is_atomic, keys.contains(&true)) {
+            (false, _) => keys_in_sqlite(all, !self.begins_with_keys),
+            // Inside a tool's transaction, a PRAGMA cannot switch the keys on.
+            (true, true) => vec![false; all.len()],
+            (true, false) => keys_from_on(all, order),
+        }
     }
 
     fn keeps(&self, sql: &str) -> Result<bool> {

@@ -43,10 +43,9 @@ pub(super) struct History {
     npm: Vec<String>,
     /// This table of a known migrator has rows, and Tidegate has no records.
     pub unreadable: Option<String>,
-    /// This table has rows, and is named like a history.
-    pub suspect: Option<String>,
-    pub user_version: i64,
     pub has_tables: bool,
+    /// Some table is neither a history that was read nor an empty one.
+    pub has_schema: bool,
     /// The texts of the stored programs and triggers are read only if a file is unfinished.
     pub programs: String,
 }
@@ -117,11 +116,9 @@ impl History {
             history.has_tables = true;
             if is_named_like_history(table) || UNREADABLE.contains(&table.as_str()) {
                 history.read_other(session, table, files).await?;
+            } else {
+                history.has_schema = true;
             }
-        }
-        if history.records.is_empty() && history.has_tables {
-            let version = query(session, "PRAGMA user_version").await?.concat();
-            history.user_version = version.first().and_then(Value::as_integer).unwrap_or(0);
         }
         if history.has_tables && history.records.iter().any(|it| it.state != "applied") {
             let mut all = texts(
@@ -191,25 +188,15 @@ impl History {
             }
             _ if !self.records.is_empty() => {}
             _ => {
-                let is_known = table == "schema_migrations" || UNREADABLE.contains(&table);
-                let found = if is_known {
-                    &mut self.unreadable
-                } else {
-                    &mut self.suspect
-                };
-                if !query(session, &format!("SELECT 1 FROM {name} LIMIT 1"))
-                    .await?
-                    .is_empty()
+                let rows = query(session, &format!("SELECT 1 FROM {name} LIMIT 1")).await?;
+                self.has_schema |= !rows.is_empty();
+                if !rows.is_empty() && (table == "schema_migrations" || UNREADABLE.contains(&table))
                 {
-                    *found = Some(table.to_owned());
+                    self.unreadable = Some(table.to_owned());
                 }
             }
         }
         Ok(())
-    }
-
-    pub fn has_drizzle(&self) -> bool {
-        !self.drizzle.is_empty()
     }
 
     /// Returns what other tools have recorded and the folder lacks. Once Tidegate has records, only the folder's tool counts.

@@ -16,7 +16,7 @@ use super::{Result, about, refused};
 
 const PAGE_ROWS: usize = 10_000;
 const ADVICE: &str =
-    "choose with --foreign-keys on|off (dbmate and npm's sqlite have them off, and Prisma on)";
+    "choose with --foreign-keys on|off (most tools leave them off, and Prisma has them on)";
 const TABLES: &str = "SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT LIKE 'sqlite!_%' ESCAPE '!' \
     AND sql NOT LIKE 'CREATE VIRTUAL%'";
 
@@ -59,11 +59,11 @@ pub(super) struct Trial<'a> {
 }
 
 impl Trial<'_> {
-    /// Tells whether the setting of the file's tool could give other rows. It needs no transaction.
+    /// Tells whether the other setting could give other rows. It needs no transaction.
     pub async fn is_doubtful(&mut self) -> Result<bool> {
         let plan = self.plan;
         let differs =
-            |at: usize| plan.keys[at] != plan.keys_of_tool[at] && heeds_keys(&plan.statements[at]);
+            |at: usize| plan.keys[at] != plan.other_keys[at] && heeds_keys(&plan.statements[at]);
         if !(self.start..plan.statements.len()).any(differs) {
             return Ok(false);
         }
@@ -71,20 +71,20 @@ impl Trial<'_> {
         Ok(plan.mentions("references") || !query(self.session, children).await?.is_empty())
     }
 
-    /// Runs the statements. It fails unless the setting of their tool gives the same rows.
+    /// Runs the statements. It fails unless the other setting gives the same rows.
     pub async fn run(&mut self) -> Result<()> {
         let plan = self.plan;
         if !self.is_doubtful().await? {
             return self.run_with(&plan.keys).await.map(drop);
         }
         query(self.session, "SAVEPOINT tidegate_trial").await?;
-        let their_changes = self.run_with(&plan.keys_of_tool).await.map_err(advised)?;
+        let their_changes = self.run_with(&plan.other_keys).await.map_err(advised)?;
         let their_counts = self.counts().await?;
         let our_changes = self.run_again(&plan.keys).await?;
         compare(&self.counts().await?, &their_counts)?;
         // Values are compared only if an action has run, because times and random numbers differ between any two runs.
         if our_changes != their_changes {
-            self.run_again(&plan.keys_of_tool).await?;
+            self.run_again(&plan.other_keys).await?;
             let theirs = self.digests().await.map_err(unproven)?;
             self.run_again(&plan.keys).await?;
             compare(&self.digests().await.map_err(unproven)?, &theirs)?;

@@ -6,6 +6,7 @@ mod file;
 mod finished;
 mod history;
 mod keys;
+mod naming;
 mod resume;
 mod survey;
 
@@ -291,7 +292,7 @@ impl Run<'_> {
 
     /// Applies a file, and returns the warnings about it.
     async fn one(&self, task: &Task<'_>, history: &History) -> Result<Vec<String>> {
-        if !task.plan.is_atomic && task.plan.keys != task.plan.keys_of_tool {
+        if !task.plan.is_atomic && task.plan.keys != task.plan.other_keys {
             let mut worker = self.worker().await?;
             let outcome = worker.rehearse(task).await;
             worker.close().await;

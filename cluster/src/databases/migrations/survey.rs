@@ -1,12 +1,13 @@
 //! Decides what an order means for one database. Whatever can be refused without running a statement is refused here.
 
 use tidegate_databases::bodies::Migrated;
-use tidegate_databases::migration_text::version_of;
+use tidegate_databases::migration_text::{Format, version_of};
 use tidegate_engine::statement_gate::Limits;
 
 use super::agreement::{Agreement, WAYS_OUT, check_order};
 use super::file::{File, Plan};
 use super::history::History;
+use super::naming::check_naming;
 use super::resume::Resumption;
 use super::{Order, Result, about, refused};
 
@@ -67,15 +68,14 @@ impl<'a> Survey<'a> {
         }
         check_order(order.format, &pending)?;
         survey.compare(order, history, &applied, &pending)?;
-        if history.has_tables
-            && history.records.is_empty()
-            && applied.is_empty()
-            && !pending.is_empty()
-        {
-            survey.warnings.push(
-                "the database has tables but no history, so all files count as new: see --baseline"
-                    .to_owned(),
-            );
+        let lacks_history = history.has_schema && history.records.is_empty() && applied.is_empty();
+        if lacks_history && !pending.is_empty() && !order.accept_history {
+            return Err(refused(format!(
+                "the database has tables but no history of these files, so they could run twice. {WAYS_OUT}"
+            )));
+        }
+        if order.format == Some(Format::Plain) {
+            check_naming(&order.files, &applied, &pending)?;
         }
         for file in pending {
             let task = Task::of(file, order, history, limits);

@@ -6,16 +6,16 @@ use std::path::Path;
 use encoding_rs::Encoding;
 use serde::{Deserialize, Serialize};
 use tidegate_databases::migration_text::markers::{
-    Markers, has_comment_in_string, may_expect_keys_off,
+    Markers, has_comment_in_string, has_tool_marker,
 };
 use tidegate_databases::migration_text::{Format, digits_of, padded, version_of};
 
-use super::names::{is_undo, may_be_undo, time_of};
+use super::names::{is_for_a_tool, is_undo, may_be_undo, time_of};
 use crate::{Failure, text};
 
 const JOURNAL: &str = "meta/_journal.json";
-/// Files that are passed over are named down to this depth of subfolders.
-const DEPTH_MAX: usize = 3;
+/// Files that are passed over are found down to this depth of subfolders.
+const DEPTH_MAX: usize = 8;
 
 /// A file, as the route takes it.
 #[derive(Serialize)]
@@ -33,7 +33,6 @@ pub(super) struct Folder {
     pub format: Format,
     pub files: Vec<File>,
     pub passed_over: Vec<String>,
-    pub warnings: Vec<String>,
 }
 
 #[derive(Deserialize)]
@@ -56,6 +55,8 @@ struct Reader<'a> {
     paths: BTreeSet<String>,
     /// The names of those that are directly in the folder, in lower case.
     stems: BTreeSet<String>,
+    /// A tool would read these files, which are not SQL.
+    foreign: BTreeSet<String>,
 }
 
 impl Folder {
@@ -70,6 +71,7 @@ impl Folder {
             is_told: told.is_some(),
             paths: BTreeSet::new(),
             stems: BTreeSet::new(),
+            foreign: BTreeSet::new(),
         };
         reader
             .list("")
@@ -89,23 +91,16 @@ impl Folder {
             Some(Format::Prisma) => files.sort_by(|a, b| a.name.cmp(&b.name)),
             _ => {}
         }
-        let (numbered, unnumbered): (Vec<_>, Vec<_>) = files
-            .iter()
-            .partition(|it| !version_of(&it.name).is_empty());
-        let doubted = unnumbered
-            .iter()
-            .filter(|_| format == Format::Plain && told.is_none() && !numbered.is_empty());
-        let warnings = doubted
-            .map(|it| format!("{} has no number, but counts as a migration", it.path))
-            .collect();
         for file in &files {
             reader.paths.remove(&file.path);
+        }
+        if format == Format::Plain && told.is_none() {
+            reader.check_rest()?;
         }
         Ok(Self {
             format,
             files,
             passed_over: Vec::from_iter(reader.paths),
-            warnings,
         })
     }
 
@@ -165,9 +160,23 @@ impl Reader<'_> {
                 self.stems
                     .extend(prefix.is_empty().then(|| stem.to_owned()));
                 self.paths.insert(path);
+            } else if is_for_a_tool(&name) {
+                self.foreign.insert(path);
             }
         }
         Ok(())
+    }
+
+    /// Fails if a plain folder has files that its own tool may run or obey, and that would be passed over.
+    fn check_rest(&self) -> Result<(), Failure> {
+        let nested = self.paths.iter().filter(|it| it.contains('/'));
+        match nested.chain(&self.foreign).next() {
+            Some(path) => Err(self.wrong(&format!(
+                "{path} would be passed over, although the folder's tool may run or obey it: move it, run that tool with \
+                 `tidegate db each`, or pass --format plain to skip it"
+            ))),
+            None => Ok(()),
+        }
     }
 
     fn text(&self, path: &str) -> Result<String, Failure> {
@@ -251,7 +260,7 @@ impl Reader<'_> {
         let is_up_enough = format == Format::Dbmate
             || own
                 .iter()
-                .all(|it| may_expect_keys_off(&it.sql) && !it.name.ends_with(".up"));
+                .all(|it| has_tool_marker(&it.sql) && !it.name.ends_with(".up"));
         if !is_possible || !(has_pair || are_marked && is_up_enough) {
             return Ok(false);
         }

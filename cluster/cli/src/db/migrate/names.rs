@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use tidegate_databases::migration_text::UNDO_WORDS;
+use tidegate_databases::migration_text::{UNDO_WORDS, version_of};
 use time::OffsetDateTime;
 use time::format_description::well_known::Iso8601;
 
@@ -26,6 +26,13 @@ pub(super) fn may_be_undo(stem: &str) -> bool {
         .filter(|it| !it.is_empty());
     let ends = [words.next(), words.next_back()];
     ends[1] != Some("up") && ends.iter().flatten().any(|it| UNDO_WORDS.contains(it))
+}
+
+/// Tells whether a file that is not SQL holds settings of a migration, or is one in another language.
+pub(super) fn is_for_a_tool(name: &str) -> bool {
+    const LANGUAGES: &str = "py js mjs cjs ts go java kt rb php sh xml yaml yml";
+    let (stem, ending) = name.rsplit_once('.').unwrap_or_default();
+    ending == "conf" || !version_of(stem).is_empty() && LANGUAGES.split(' ').any(|it| it == ending)
 }
 
 /// Drizzle begins the name of a folder with the time in UTC.

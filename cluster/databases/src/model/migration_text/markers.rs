@@ -135,8 +135,8 @@ pub(super) fn is_filler(word: &str) -> bool {
     FILLERS.split(' ').any(|it| it == word)
 }
 
-/// Tells whether a file of a plain folder may be written for dbmate or npm's `sqlite`, which have foreign keys off.
-pub fn may_expect_keys_off(text: &str) -> bool {
+/// Tells whether a file may be written for dbmate or npm's `sqlite`.
+pub fn has_tool_marker(text: &str) -> bool {
     let is_npm_up = |line: &str| {
         Markers::of(line, Format::NpmSqlite).has_up && words(line).iter().any(|it| it == "up")
     };
