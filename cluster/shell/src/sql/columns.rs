@@ -16,6 +16,10 @@ pub struct Column {
     pub declared: String,
     /// True if it is declared to hold numbers.
     pub is_number: bool,
+    /// The engine makes a number of a text that looks like one.
+    converts: bool,
+    /// It makes a double of an integer too.
+    is_real: bool,
 }
 
 /// What a new column's values are like.
@@ -29,6 +33,13 @@ pub struct Seen {
     other: Option<(usize, String)>,
     /// There are different ones that are no numbers.
     has_others: bool,
+    /// The first fraction has so many digits.
+    scale: Option<usize>,
+    has_other_scales: bool,
+    /// The first fraction that ends in a zero which a double would not keep, with its line.
+    padded: Option<(usize, String)>,
+    /// The first integer that a double would round, with its line.
+    long: Option<(usize, String)>,
 }
 
 impl Column {
@@ -42,7 +53,22 @@ impl Column {
             declared: declared.to_owned(),
             is_number: has(&["INT"])
                 || !is_text && has(&["REAL", "FLOA", "DOUB", "NUMERIC", "DECIMAL"]),
+            converts: has(&["INT"])
+                || !(is_text || has(&["BLOB"]) || ["", "ANY"].contains(&&*upper)),
+            is_real: !has(&["INT"]) && !is_text && has(&["REAL", "FLOA", "DOUB"]),
         }
+    }
+
+    /// Returns whether it is declared to hold whole numbers.
+    pub fn is_integer(&self) -> bool {
+        self.declared.to_ascii_uppercase().contains("INT")
+    }
+
+    /// Returns whether the engine would store this text as a number with other digits.
+    pub fn rounds(&self, text: &str) -> bool {
+        let is_kept_whole = !self.is_real && text.parse::<i64>().is_ok();
+        let is_numeral = text.parse::<f64>().is_ok() && text.contains(|c: char| c.is_ascii_digit());
+        self.converts && is_numeral && !is_kept_whole && !fits_double(text)
     }
 }
 
@@ -55,6 +81,9 @@ impl Seen {
         }
         self.has_values = true;
         self.kind = self.kind.max(type_of(text));
+        if self.kind < 2 {
+            self.add_number(line, text);
+        }
         match &self.other {
             _ if is_number(text) => self.numbers += 1,
             _ if is_digits(text) => {}
@@ -63,9 +92,26 @@ impl Seen {
         }
     }
 
+    fn add_number(&mut self, line: usize, text: &str) {
+        let fraction = text.split_once('.').map_or("", |(_, it)| it);
+        self.has_other_scales |= *self.scale.get_or_insert(fraction.len()) != fraction.len();
+        if fraction.len() > 1 && fraction.ends_with('0') && is_digits(fraction) {
+            self.padded.get_or_insert_with(|| (line, text.to_owned()));
+        }
+        if !fits_double(text) {
+            self.long.get_or_insert_with(|| (line, text.to_owned()));
+        }
+    }
+
+    /// Returns a value that a column of the type REAL would not give back, such as `1.10` beside `1.1`.
+    fn spoiled(&self) -> Option<&(usize, String)> {
+        let padded = self.padded.as_ref().filter(|_| self.has_other_scales);
+        padded.or(self.long.as_ref()).filter(|_| self.kind == 1)
+    }
+
     /// The type for a column of these values.
     pub fn declared(&self) -> &'static str {
-        match self.has_values {
+        match self.has_values && self.spoiled().is_none() {
             true => TYPES[self.kind],
             false => "TEXT",
         }
@@ -82,6 +128,11 @@ impl Seen {
 
     /// What a person should know who took this for a column of numbers.
     pub fn remark(&self, name: &str) -> Option<String> {
+        if let Some((line, text)) = self.spoiled() {
+            return Some(format!(
+                "{name} is TEXT: as a number, `{text}` in line {line} would lose a digit. For numbers, create the table first"
+            ));
+        }
         let (line, text) = self.other.as_ref().filter(|_| self.numbers > 0)?;
         Some(format!(
             "{name} is TEXT: `{text}` in line {line} is not a number"
@@ -148,10 +199,35 @@ fn type_of(text: &str) -> usize {
     let has_sign = digits.starts_with(['+', '-', '.']);
     let has_zeros = digits.starts_with('0') && !digits.starts_with("0.");
     let is_word = digits.starts_with(|c: char| c.is_ascii_alphabetic());
-    // More digits than a double keeps are no number that may be rounded.
-    let is_odd = has_sign || has_zeros || is_word || digits.len() > 17;
-    let is_real = text.parse::<f64>().is_ok_and(f64::is_finite);
-    if is_real && !is_odd { 1 } else { 2 }
+    // Programs write an exponent with its sign, so `12E3` is a code.
+    let is_code = text
+        .split_once(['e', 'E'])
+        .is_some_and(|(_, it)| !it.starts_with(['+', '-']));
+    let is_odd =
+        has_sign || has_zeros || is_word || is_code || is_digits(text) || text.ends_with('.');
+    if !is_odd && fits_double(text) { 1 } else { 2 }
+}
+
+/// Returns the digits of a number without its sign, point, exponent and outer zeros.
+fn significant(text: &str) -> String {
+    let mantissa = text.split(['e', 'E']).next().unwrap_or_default();
+    let digits = String::from_iter(mantissa.chars().filter(char::is_ascii_digit));
+    digits.trim_matches('0').to_owned()
+}
+
+/// Returns whether the nearest double, printed with as many digits, gives those of this number.
+fn fits_double(text: &str) -> bool {
+    /// No double has more significant digits.
+    const DIGITS_MAX: usize = 767;
+    let digits = significant(text);
+    let decimals = digits.len().clamp(1, DIGITS_MAX) - 1;
+    let is_alike = |it: f64| {
+        [format!("{it:e}"), format!("{it:.decimals$e}")]
+            .map(|it| significant(&it))
+            .contains(&digits)
+    };
+    text.parse::<f64>()
+        .is_ok_and(|it| it.is_finite() && is_alike(it))
 }
 
 #[cfg(test)]
@@ -165,7 +241,10 @@ mod tests {
             ("-9223372036854775808", 0),
             ("1.50", 1),
             ("-0.25", 1),
-            ("1e9", 1),
+            ("1e+09", 1),
+            ("0.30000000000000004", 1),
+            ("0.12345678901234567891", 2),
+            ("12E3", 2),
             ("007", 2),
             ("+7", 2),
             ("9223372036854775808", 2),
@@ -207,6 +286,10 @@ mod tests {
             (vec!["11", "12", "12a"], "TEXT", None, true),
             (vec!["38", "40", "M", "L"], "TEXT", None, true),
             (vec!["007", "8"], "TEXT", None, false),
+            (vec!["1.50", "2.25"], "REAL", None, false),
+            (vec!["2.0", "3", "2.25"], "REAL", None, false),
+            (vec!["1.10", "1.1"], "TEXT", None, true),
+            (vec!["9007199254740993", "0.5"], "TEXT", None, true),
             (vec!["Ada", "Bob"], "TEXT", None, false),
             (
                 vec!["31.12.2024", "2024-12-31", "10.0.0.1"],

@@ -64,8 +64,8 @@ pub struct Sheet<'a> {
     width: usize,
     /// The line of a first record that was no header.
     first_row: Option<usize>,
-    /// A point in a number begins its fraction. Between semicolons it may make thousands.
-    has_decimal_points: bool,
+    /// This says for each field whether some record has a point there that cannot make thousands.
+    has_fractions: Vec<bool>,
 }
 
 /// One row.
@@ -105,8 +105,13 @@ impl<'a> Sheet<'a> {
                 first => break first,
             }
         };
-        let mut others = rows.clone().map_while(Result::ok);
-        let has_fraction = |record: Record| record.fields.iter().flatten().any(|f| is_fraction(f));
+        let mut has_fractions = Vec::new();
+        for record in rows.clone().map_while(Result::ok) {
+            has_fractions.resize(has_fractions.len().max(record.fields.len()), false);
+            for (has, field) in has_fractions.iter_mut().zip(&record.fields) {
+                *has = *has || field.as_deref().is_some_and(is_fraction);
+            }
+        }
         let mut sheet = Self {
             columns: known.to_vec(),
             remarks: Vec::new(),
@@ -115,9 +120,7 @@ impl<'a> Sheet<'a> {
             records: rows,
             width: known.len(),
             first_row: None,
-            has_decimal_points: form.decimal.is_some()
-                || separator != ';'
-                || others.any(has_fraction),
+            has_fractions,
         };
         match first {
             Some(first) => sheet.begin(&first, records, table)?,
@@ -166,7 +169,11 @@ impl<'a> Sheet<'a> {
             if self.form.no_header {
                 return Ok(());
             }
-            if first.is_words() {
+            // Only a number in a column of numbers shows that the line is a row.
+            let is_value = |(column, field): (&Column, &Option<String>)| {
+                column.is_number && field.as_ref().is_some_and(|it| is_number(&self.number(it)))
+            };
+            if !self.columns.iter().zip(&first.fields).any(is_value) {
                 let message = format!(
                     "this line names no column of {table} (it has {}). If it is a row, use --no-header; if it is a \
                      title, skip it with --skip",
@@ -267,8 +274,8 @@ impl<'a> Sheet<'a> {
         let line = record.line;
         self.check(&record)?;
         let fields = record.fields.into_iter().chain(std::iter::repeat(None));
-        let values = self.columns.iter().zip(fields);
-        let values = values.map(|(column, field)| self.value(column, field));
+        let values = (0..self.columns.len()).zip(fields);
+        let values = values.map(|(at, field)| self.value(at, field));
         match values.collect::<Result<_, _>>() {
             Ok(values) => Ok(Row { line, values }),
             Err(message) => {
@@ -317,16 +324,36 @@ impl<'a> Sheet<'a> {
         Ok(())
     }
 
-    fn value(&self, column: &Column, field: Option<String>) -> Result<Value, String> {
+    /// Returns whether the point in a column's `1.250` may make thousands. No other column says anything about that.
+    fn may_group(&self, at: usize) -> bool {
+        let is_suspect = match self.records.dialect.separator {
+            ';' => true,
+            _ => self.columns[at].is_integer(),
+        };
+        is_suspect && self.form.decimal.is_none() && self.has_fractions.get(at) != Some(&true)
+    }
+
+    fn value(&self, at: usize, field: Option<String>) -> Result<Value, String> {
+        let column = &self.columns[at];
         let Some(text) = self.text(field) else {
             return Ok(Value::Null);
         };
+        let read = match column.is_number {
+            true => self.number(&text),
+            false => Cow::Borrowed(text.trim()),
+        };
+        if column.rounds(&read) {
+            return Err(format!(
+                "`{read}` would lose digits, because {} is {}",
+                column.name, column.declared
+            ));
+        }
         if !column.is_number {
             return Ok(Value::Text(text));
         }
-        match &*self.number(&text) {
+        match &*read {
             "" => Ok(Value::Null),
-            number if !self.has_decimal_points && may_be_thousands(number) => Err(format!(
+            number if self.may_group(at) && may_be_thousands(number) => Err(format!(
                 "`{number}` may have thousands or a fraction, and {} is {}; use --decimal , or --decimal .",
                 column.name, column.declared
             )),
@@ -537,8 +564,10 @@ mod tests {
 
     #[test]
     fn a_line_that_names_nothing_is_a_row_if_it_has_numbers_or_an_option_says_so() {
+        let born = [("name", "TEXT"), ("born", "INT")];
+        assert_eq!(read("Ada,1815\n", "", &born).map(|rows| rows.len()), Ok(2));
         let known = [("first", "TEXT"), ("last", "TEXT")];
-        assert_eq!(read("Ada,1815\n", "", &known).map(|rows| rows.len()), Ok(2));
+        read("Full name,Address 1\nAda,x\n", "", &known).expect_err("a header with a digit");
         let text = "Vorname,Nachname\nAda,Lovelace\n";
         read(text, "", &known).expect_err("a header in another language");
         assert_eq!(
@@ -554,8 +583,12 @@ mod tests {
         price("").expect_err("1200 or 1.2");
         assert_eq!(price("--decimal ,"), Ok("1|1200".into()));
         assert_eq!(price("--decimal ."), Ok("1|1.200".into()));
-        let rows = read("id;price\n1;1.200\n2;9.5\n", "", &[]);
+        let rows = read("id;price\n1;1.200\n2;9.5\n", "", &KNOWN);
         assert_eq!(rows.map(|rows| rows[1].clone()), Ok("1|1.200".into()));
+        for text in ["id;name\n1.250;2.1\n", "id\tname\n1.250\t2.1\n"] {
+            let refused = read(text, "", &KNOWN).expect_err("a text decides nothing");
+            assert!(refused.contains("--decimal"), "{refused}");
+        }
     }
 
     #[test]
