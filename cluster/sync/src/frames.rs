@@ -2,6 +2,8 @@
 //!
 //! A mirror has two. The first holds its base as one transaction, which replaces whatever the client had, and the second
 //! its write-ahead log. Those of earlier mirrors appear to have ended.
+//!
+//! A new file begins with the newest pages, and frames carry only those. So a new client gets no row that was deleted.
 
 use std::sync::Arc;
 
@@ -11,7 +13,6 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::json;
 use tidegate_engine::ErrorCode;
-use tidegate_engine::request_cost;
 use tidegate_front::error::WireError;
 use tidegate_front::json_reply;
 use tidegate_node::blocking::blocking;
@@ -19,9 +20,6 @@ use tidegate_node::blocking::blocking;
 use crate::download::{Download, foreign};
 use crate::keeper::Keeper;
 use crate::pages::{FRAME_BYTES, FRAME_HEADER_BYTES, Page, State};
-
-/// A response ends at the first commit behind so many frames. A client crashes if it cannot finish a transaction.
-const ENOUGH_FRAMES: usize = 4_096;
 
 /// What a client reads of a frame's header. It computes the salts and checksums itself.
 const FIELDS_BYTES: usize = 8;
@@ -61,7 +59,7 @@ pub(crate) async fn export(keeper: &Arc<Keeper>, generation: u32) -> Result<Resp
     };
     Download {
         opening: Vec::new(),
-        pages: state.base().collect(),
+        pages: state.newest(None),
         head: |_, _| {},
         files: state.files,
         is_chunked: false,
@@ -99,7 +97,7 @@ pub(crate) async fn pull(
     };
     let current = state.files.generations.current;
     let pages = match current.checked_sub(generation) {
-        Some(0) if state.size_after(held).is_some() => state.log(held, ENOUGH_FRAMES),
+        Some(0) if state.size_after(held).is_some() => state.log(held),
         Some(1) if held == 0 => state.base().collect(),
         Some(1) if held == state.files.base_pages => Vec::new(),
         _ if is_on_its_way(&state) => Vec::new(),
@@ -107,8 +105,8 @@ pub(crate) async fn pull(
     };
     match pages.last().map(|last| last.frame) {
         None => return ended(current),
-        Some(last) if last > 0 && last == state.frames => keeper.rounds.join((current, last)),
-        Some(last) => keeper.rounds.close((current, last)),
+        Some(0) => keeper.rounds.close((current, 0)),
+        Some(last) => keeper.rounds.join((current, last)),
     }
     Download {
         opening: Vec::new(),
@@ -130,25 +128,20 @@ pub(crate) async fn push(
     body: Bytes,
 ) -> Result<Response, WireError> {
     let (state, count) = (keeper.current().await?, body.len() / FRAME_BYTES);
-    let mut pages = match state.files.generations.current.checked_sub(generation) {
-        Some(0) => state.log(held, count),
-        Some(1) => state.base().skip(held as usize).take(count).collect(),
-        _ => Vec::new(),
-    };
-    pages.truncate(count);
-    let _memory = request_cost::admit(pages.len() * FRAME_BYTES, false).await?;
     let compare = move || {
-        let mut own = Vec::new();
-        state.files.read(&pages, head, &mut own)?;
-        let is_same = |(a, b): (&[u8], &[u8])| {
-            a[..FIELDS_BYTES] == b[..FIELDS_BYTES]
-                && a[FRAME_HEADER_BYTES..] == b[FRAME_HEADER_BYTES..]
+        let (frames, rest) = body.as_chunks::<FRAME_BYTES>();
+        let pages = frames.iter().map(|it| {
+            (
+                u32::from_be_bytes([it[0], it[1], it[2], it[3]]),
+                &it[FRAME_HEADER_BYTES..],
+            )
+        });
+        let is_own = match state.files.generations.current.checked_sub(generation) {
+            Some(0) => state.has_given(held, pages),
+            Some(1) => state.has_in_base(held, pages),
+            _ => false,
         };
-        Ok(own.len() == body.len()
-            && own
-                .chunks(FRAME_BYTES)
-                .zip(body.chunks(FRAME_BYTES))
-                .all(is_same))
+        Ok(is_own && rest.is_empty())
     };
     if count > 0 && blocking(compare).await? {
         let last = held + u32::try_from(count).unwrap_or(0);

@@ -2,7 +2,7 @@
 //!
 //! Each page is verified as it is read. The checksums are in memory, because no mirror outlasts its process.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io;
 use std::os::unix::fs::FileExt;
@@ -203,30 +203,76 @@ impl State {
         })
     }
 
-    /// The frames behind `after`, up to the first commit by which they are `enough`.
-    pub fn log(&self, after: u32, enough: usize) -> Vec<Page> {
+    /// The frames behind `after` as one transaction. Each has the newest version of its page, so that none shows a row
+    /// that is gone.
+    pub fn log(&self, after: u32) -> Vec<Page> {
+        let (written, log) = (self.written(after), self.files.log.lock());
+        let rest = log
+            .frames
+            .get(after as usize..self.frames as usize)
+            .unwrap_or_default();
+        let page = |(it, before): (&Frame, u32)| Page {
+            commit: if before + 1 == self.frames {
+                it.commit
+            } else {
+                0
+            },
+            ..written[&it.number]
+        };
+        rest.iter().zip(after..self.frames).map(page).collect()
+    }
+
+    /// Returns whether [`Self::log`] can have given these pages, with their numbers, for the frames behind `after`.
+    pub fn has_given<'p>(&self, after: u32, pages: impl Iterator<Item = (u32, &'p [u8])>) -> bool {
         let log = self.files.log.lock();
         let rest = log
             .frames
             .get(after as usize..self.frames as usize)
             .unwrap_or_default();
-        let last = (enough..rest.len()).find(|at| rest[*at].commit > 0);
+        let versions = BTreeSet::from_iter(rest.iter().map(|it| (it.number, it.sum)));
+        pages.enumerate().all(|(at, (number, bytes))| {
+            rest.get(at).is_some_and(|it| it.number == number)
+                && versions.contains(&(number, xxh3_64(bytes)))
+        })
+    }
+
+    /// Returns whether these are the pages of the base behind the first `after`.
+    pub fn has_in_base<'p>(
+        &self,
+        after: u32,
+        pages: impl Iterator<Item = (u32, &'p [u8])>,
+    ) -> bool {
+        pages.zip(after..).all(|((number, bytes), before)| {
+            number == before + 1
+                && self.files.base_sums.get(before as usize) == Some(&xxh3_64(bytes))
+        })
+    }
+
+    /// The newest version of each page that was written behind this frame, by its number.
+    fn written(&self, after: u32) -> BTreeMap<u32, Page> {
+        let log = self.files.log.lock();
+        let rest = log
+            .frames
+            .get(after as usize..self.frames as usize)
+            .unwrap_or_default();
         let page = |(it, before): (&Frame, u32)| Page {
             number: it.number,
             frame: before + 1,
             commit: it.commit,
         };
-        let taken = rest[..last.map_or(rest.len(), |at| at + 1)].iter();
-        taken.zip(after..self.frames).map(page).collect()
+        let mut newest = BTreeMap::new();
+        newest.extend(
+            rest.iter()
+                .zip(after..self.frames)
+                .map(page)
+                .map(|it| (it.number, it)),
+        );
+        newest
     }
 
     /// The newest version of each page that was written behind this frame, or of all pages.
     pub fn newest(&self, after: Option<u32>) -> Vec<Page> {
-        let written: BTreeMap<_, _> = self
-            .log(after.unwrap_or(0), usize::MAX)
-            .into_iter()
-            .map(|it| (it.number, it))
-            .collect();
+        let written = self.written(after.unwrap_or(0));
         let page = |number| {
             written.get(&number).copied().unwrap_or(Page {
                 number,
