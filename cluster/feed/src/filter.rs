@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use tidegate_engine::names;
-use tidegate_mysql_schema::mark::Mark;
 use tidegate_sql::builtins::OWN_TABLES;
 
 /// What one subscriber wants, or several together.
@@ -72,11 +71,10 @@ impl Tables {
     }
 }
 
-/// False for the tables of Tidegate and of the engine, and for temporary tables of MySQL clients.
+/// False for the tables of Tidegate and of the engine, and for temporary tables.
 pub(crate) fn is_public(table: &str) -> bool {
     names::is_user(table)
         && !names::is_auxiliary(table)
         && !OWN_TABLES.contains(&table)
         && !names::is_temporary(table)
-        && Mark::read(table).is_none()
 }

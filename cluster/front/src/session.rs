@@ -41,7 +41,7 @@ pub(crate) use early_close::Discards;
 pub use forwarder::{ForwardLimits, Forwarder};
 pub use locks::Parked;
 pub(crate) use settings::Settings;
-pub use temporary::sweep_temporary;
+pub use temporary::{Claim, sweep_temporary};
 pub use tidegate_replica::wire::Step;
 pub(crate) use transactions::begins_with;
 

@@ -4,7 +4,7 @@ use std::fs::Permissions;
 use std::os::unix::fs::{FileTypeExt, PermissionsExt};
 use std::sync::Arc;
 
-use tidegate_mysql_server::{MysqlServer, NodeDefaults, convert_early_tables, serve, sweep};
+use tidegate_mysql_server::{MysqlServer, NodeDefaults, convert_early_tables, serve};
 use tidegate_node::config::MysqlConfig;
 use tokio::net::{TcpListener, UnixListener, UnixSocket};
 
@@ -70,8 +70,6 @@ impl Node {
         if sockets.port.is_none() && sockets.socket.is_none() {
             return;
         }
-        self.tasks
-            .spawn("MySQL temporary tables", sweep(server.clone()));
         let serve = serve(server, sockets.port, sockets.socket, self.tasks.clone());
         self.tasks.spawn("MySQL listener", serve);
     }

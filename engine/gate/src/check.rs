@@ -13,7 +13,7 @@ use super::walk::{self, Reach, Visitor};
 use super::weights::Weigher;
 use super::workarounds::planner::Signs;
 use super::workarounds::{Suspects, in_tables, many_aggregates};
-use super::{foreign_keys, objects, pragmas, rewrite, search, settings, vectors};
+use super::{foreign_keys, mysql_temporary, objects, pragmas, rewrite, search, settings, vectors};
 use crate::error::{Error, Result};
 use crate::names;
 
@@ -228,7 +228,14 @@ impl Visitor for Inspector<'_> {
         }
     }
 
-    fn from(&mut self, clause: &mut FromClause, _: Option<&mut Option<Box<Expr>>>) -> Result<()> {
+    fn from(
+        &mut self,
+        clause: &mut FromClause,
+        filter: Option<&mut Option<Box<Expr>>>,
+    ) -> Result<()> {
+        if let (Place::Statement, Some(filter)) = (self.place, filter) {
+            self.rewritten |= mysql_temporary::hide_definitions(clause, filter, self.facts);
+        }
         self.suspects.from(clause);
         self.source(&clause.select)?;
         clause

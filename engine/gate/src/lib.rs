@@ -66,6 +66,7 @@ mod mending;
 mod mentions;
 mod mysql_columns;
 mod mysql_duties;
+mod mysql_temporary;
 mod new_forms;
 mod not_null_keys;
 mod null_conflicts;
@@ -197,6 +198,11 @@ pub fn inspect_with_outline(
     {
         let (mut written, _) = parse_piece(&piece)?;
         outline.mistake = validity::mistake_in(rewrite::statement_of(&mut written), facts)?;
+    }
+    if let Some(statement) = command.as_mut().map(rewrite::statement_of)
+        && let Some(mistake) = mysql_temporary::mistake_in(statement, piece.text)
+    {
+        outline.mistake.get_or_insert(mistake);
     }
     if matches!(inspected.kind, Kind::Ddl(_)) && sql.contains('"') {
         let (mut declared, _) = parse_piece(&piece)?;

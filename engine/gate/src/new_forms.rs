@@ -59,7 +59,10 @@ fn of_tables(statement: &Stmt) -> Option<&'static str> {
                 (!table.computed.is_empty(), forms::FEATURE),
                 (table.is_without_rowid, "WITHOUT ROWID"),
                 (table.replaces, "ON CONFLICT REPLACE"),
-                (names::is_temporary(&table.name), "TEMP tables"),
+                (
+                    names::temporary_prefix(&table.name).is_some(),
+                    "TEMP tables",
+                ),
             ];
             features
                 .into_iter()

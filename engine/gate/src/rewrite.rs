@@ -150,7 +150,7 @@ fn stand_in(source: &mut SelectTable, facts: &SchemaFacts) -> bool {
     true
 }
 
-fn add_condition(filter: &mut Option<Box<Expr>>, condition: Box<Expr>) {
+pub(super) fn add_condition(filter: &mut Option<Box<Expr>>, condition: Box<Expr>) {
     let condition = match filter.take() {
         Some(existing) => Box::new(Expr::Binary(
             Box::new(Expr::Parenthesized(vec![existing])),
@@ -169,7 +169,7 @@ fn parse_select(sql: &str) -> Select {
     }
 }
 
-fn parse_expr(text: &str) -> Box<Expr> {
+pub(super) fn parse_expr(text: &str) -> Box<Expr> {
     let select = parse_select(&format!("SELECT 1 WHERE {text}"));
     match select.body.select {
         OneSelect::Select {

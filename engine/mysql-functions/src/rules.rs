@@ -59,6 +59,11 @@ pub fn set_translated(is_translated: bool) {
     IS_TRANSLATED.set(is_translated);
 }
 
+/// Returns what [`set_translated`] has said.
+pub fn is_translated() -> bool {
+    IS_TRANSLATED.get()
+}
+
 /// Runs a statement. `is_anew` says that its client has computed the rows that it writes. Rows that are only loaded or
 /// verified may have been computed in a session of any time zone.
 pub fn writing_anew<T>(is_anew: bool, run: impl FnOnce() -> T) -> T {

@@ -13,6 +13,9 @@ pub const MYSQL_REBUILD_TABLE: &str = "mysql_rebuilt";
 /// The new table while a DROP COLUMN copies rows.
 pub const REBUILD_TABLE: &str = "tidegate_rebuild";
 
+/// The changes that pushes of embedded replicas have dropped. Those replicas do not get this table.
+pub const DROPPED_CHANGES_TABLE: &str = "tidegate_dropped_changes";
+
 /// Tidegate's own tables without a reserved prefix.
 pub const OWN_TABLES: [&str; 3] = [DEFINITIONS_TABLE, MYSQL_REBUILD_TABLE, REBUILD_TABLE];
 

@@ -44,7 +44,9 @@ pub const FORMER_KEYS_TABLE: &str = "_tidegate_aux_former_keys";
 /// The prefix of a session's TEMP tables and their indexes. A mark of the session follows, and then the declared name.
 /// They are ordinary objects that the catalog does not list.
 pub const TEMPORARY: &str = "tidegate_temp_";
-/// Bytes of that prefix with the mark: 48 hexadecimal digits and an underscore.
+/// The prefix of a MySQL connection's temporary tables. Only the MySQL listener sees and names them.
+pub const MYSQL_TEMPORARY: &str = "mysql_temporary_";
+/// Bytes of [`TEMPORARY`] with the mark: 48 hexadecimal digits and an underscore.
 const TEMPORARY_BYTES: usize = TEMPORARY.len() + 49;
 
 /// The planner's statistics. Only an imported file has them.
@@ -99,9 +101,25 @@ pub fn temporary_prefix(name: &str) -> Option<&str> {
         .then_some(prefix)
 }
 
-/// True for a [`TEMPORARY`] object.
+/// True for a temporary table of a session of either protocol, and for its indexes.
 pub fn is_temporary(name: &str) -> bool {
-    temporary_prefix(name).is_some()
+    temporary_prefix(name).is_some() || is_mysql_temporary(name)
+}
+
+/// True for a name that begins with [`MYSQL_TEMPORARY`] and a mark: three numbers of 16 digits, each before an underscore.
+pub fn is_mysql_temporary(name: &str) -> bool {
+    let mark = name
+        .get(MYSQL_TEMPORARY.len()..)
+        .and_then(|it| it.get(..3 * 17));
+    let is_number = |it: &[u8]| it[16] == b'_' && it[..16].iter().all(u8::is_ascii_hexdigit);
+    has_prefix(name, MYSQL_TEMPORARY)
+        && mark.is_some_and(|it| it.as_bytes().chunks(17).all(is_number))
+}
+
+/// Returns the condition that a column of the MySQL listener's definitions names no temporary table.
+pub fn is_lasting_sql(column: &str) -> String {
+    let mark = format!("{}_", "?".repeat(16)).repeat(3);
+    format!("coalesce({column}, '') NOT GLOB '{MYSQL_TEMPORARY}{mark}*'")
 }
 
 /// True for names that the engine keeps for its own catalogue.

@@ -126,7 +126,9 @@ impl Schema {
     }
 }
 
-/// True for the name of an object that all sessions see.
+/// True for the name of an object that embedded replicas get.
 pub(super) fn is_shared(name: &str) -> bool {
-    !names::is_auxiliary(name) && !names::is_temporary(name)
+    !names::is_auxiliary(name)
+        && !names::is_temporary(name)
+        && name != crate::builtins::DROPPED_CHANGES_TABLE
 }

@@ -14,6 +14,7 @@ use tidegate_sql::builtins;
 use crate::adapter::{Database, Inside, Listing, Reads};
 use crate::ddl::fold;
 use crate::error::Result;
+use crate::functions::rules;
 use crate::known_names::Names;
 use crate::names;
 use crate::schema::table_info;
@@ -483,7 +484,8 @@ fn pragma(inside: &mut Inside, pragma: &str, object: Option<&str>) -> Rows {
 /// SQLite.
 fn is_visible(table: &str, is_counting: bool) -> bool {
     !names::is_internal(table)
-        && !names::is_temporary(table)
+        && (!names::is_temporary(table)
+            || names::is_mysql_temporary(table) && rules::is_translated())
         && (is_counting || table != "sqlite_sequence")
 }
 

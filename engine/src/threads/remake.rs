@@ -27,7 +27,7 @@ impl Remake<'_> {
         edit: impl FnOnce(&str) -> Result<String>,
     ) -> Result<()> {
         let texts = self.texts(connection)?;
-        let missing = || match names::is_temporary(&self.table.name) {
+        let missing = || match names::temporary_prefix(&self.table.name).is_some() {
             true => {
                 Error::sql("a TEMP table cannot be altered in this way; copy its rows to a new one")
             }

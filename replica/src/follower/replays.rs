@@ -66,6 +66,7 @@ pub(super) fn has_migration(batch: &Spool) -> bool {
 fn is_migration(sql: &str) -> bool {
     !sql.starts_with("DELETE")
         && !sql.contains(names::TEMPORARY)
+        && !sql.contains(names::MYSQL_TEMPORARY)
         && matches!(
             DdlEffect::of(sql),
             Ok(DdlEffect::Other | DdlEffect::DropTable(_))

@@ -12,8 +12,6 @@ use super::SchemaChange;
 
 /// The index that it creates and drops to announce a change of them.
 const ANNOUNCEMENT: &str = "mysql_schema_moved";
-/// Begins the stored names of its temporary tables.
-const MYSQL_TEMPORARY: &str = "mysql_temporary_";
 /// `CREATE UNIQUE INDEX IF NOT EXISTS name ON table` has so many.
 const HEAD_WORDS: usize = 9;
 
@@ -121,7 +119,6 @@ fn is_internal(sql: &str) -> bool {
     head(sql).iter().any(|name| {
         names::is_internal(name)
             || names::is_temporary(name)
-            || name.starts_with(MYSQL_TEMPORARY)
             || name == ANNOUNCEMENT
             || creates && name == DEFINITIONS_TABLE
     })

@@ -14,11 +14,13 @@
 //! | `keys` | the foreign keys on which that depends |
 //! | `pending`, `moves` | the changes that wait, and those that have left a child with its former parent |
 //! | `errors` | which errors drop one change, and which roll the push back |
+//! | `kept` | the table of the changes that were dropped |
 
 mod change;
 mod cycles;
 mod drops;
 mod errors;
+mod kept;
 mod keys;
 mod moves;
 mod order;
@@ -164,6 +166,8 @@ impl Push {
         if let Some(error) = dropped.values().next().filter(|_| drops) {
             return Err(drops::incomplete(error));
         }
+        let client = self.marker.as_ref().and_then(|it| it.first());
+        kept::keep(session, client, &self.changes, &dropped).await?;
         let commit = run(session, "COMMIT", &[]).await;
         let commit = commit.inspect_err(|error| cycles.note_refused_commit(error))?;
         Ok(Pushed { commit, dropped })

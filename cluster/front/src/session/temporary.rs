@@ -1,4 +1,4 @@
-//! The TEMP tables of a Hrana stream (ADR 229).
+//! The TEMP tables of a Hrana stream, and the claims and the sweep that MySQL's temporary tables share with them (ADR 229).
 //!
 //! They are ordinary, replicated tables, because a client of a replica reads there and writes on the primary. Their
 //! names begin with a prefix that only their session knows. It holds a claim on that prefix until it ends, however it
@@ -10,16 +10,20 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 use std::time::Duration;
 
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use tidegate_engine::ErrorCode;
+use tidegate_engine::activity::Protocol;
+use tidegate_engine::builtins::DEFINITIONS_TABLE;
 use tidegate_engine::result::{Params, ResultSet};
 use tidegate_engine::session::SessionState;
 use tidegate_engine::statement_gate::Kind;
 use tidegate_engine::statement_gate::temporary::{Temporary, creates_table};
 use tidegate_engine::{Engine, StatementOptions, Value, clock, names, parsing};
 use tidegate_node::mounted::EngineSlot;
+use xxhash_rust::xxh3::xxh3_64;
 
 use super::{Forwarder, Session};
+use crate::Frontend;
 use crate::error::WireError;
 
 /// Tables and indexes of one stream.
@@ -27,15 +31,61 @@ const OBJECTS_MAX: usize = 256;
 /// An older table is dropped by any node, claimed or not: its own may never come back.
 const AGE_MAX: Duration = Duration::from_secs(24 * 60 * 60);
 const SWEEP_EVERY: Duration = Duration::from_secs(1);
+/// So many tables are dropped in one transaction, during which nobody else writes.
+const SWEPT_AT_ONCE: usize = 64;
 /// Hexadecimal digits of each number in a prefix: the hash of the node's name, the time in seconds, a nonce.
 const DIGITS: usize = 16;
 
-/// The prefixes of this process's sessions.
-static CLAIMS: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+/// The prefixes of this process's sessions, each with the id of its named database. A fork has the tables but no claim.
+static CLAIMS: Mutex<BTreeSet<(Option<String>, String)>> = Mutex::new(BTreeSet::new());
+
+/// The tables whose names begin with its prefix are not swept while this exists.
+pub struct Claim {
+    database: Option<String>,
+    prefix: String,
+}
+
+impl Claim {
+    fn new(way: Option<&Forwarder>, protocol: Protocol) -> Result<Self, WireError> {
+        let nonce = getrandom::u64().map_err(|error| {
+            WireError::new(
+                ErrorCode::Error,
+                format!("cannot generate random numbers: {error}"),
+            )
+        })?;
+        let (node, made) = (prefix_of_node(way, protocol), now_s());
+        let prefix = match protocol {
+            Protocol::Mysql => format!("{node}_{made:016x}_{nonce:016x}_"),
+            _ => format!("{node}{made:016x}{nonce:016x}_"),
+        };
+        let database = database_of(way);
+        CLAIMS.lock().insert((database.clone(), prefix.clone()));
+        Ok(Self { database, prefix })
+    }
+
+    pub fn prefix(&self) -> &str {
+        &self.prefix
+    }
+}
+
+impl Drop for Claim {
+    fn drop(&mut self) {
+        let own = (self.database.take(), std::mem::take(&mut self.prefix));
+        CLAIMS.lock().remove(&own);
+    }
+}
+
+impl Frontend {
+    /// Returns a new prefix for a temporary table of a MySQL connection.
+    pub fn claim_temporary(&self) -> Result<Claim, WireError> {
+        Claim::new(self.forwarder.as_deref(), Protocol::Mysql)
+    }
+}
 
 /// The TEMP objects of a session, and its claim on them.
 pub(super) struct Tables {
     own: Temporary,
+    _claim: Claim,
     /// The open transaction has changed them, and may be rolled back.
     is_tentative: bool,
     /// They must be listed again before the next statement.
@@ -44,29 +94,17 @@ pub(super) struct Tables {
 
 impl Tables {
     fn claim(way: Option<&Forwarder>) -> Result<Self, WireError> {
-        let nonce = getrandom::u64().map_err(|error| {
-            WireError::new(
-                ErrorCode::Error,
-                format!("cannot generate random numbers: {error}"),
-            )
-        })?;
-        let prefix = format!("{}{:016x}{nonce:016x}_", prefix_of_node(way), now_s());
-        claims().insert(prefix.clone());
+        let claim = Claim::new(way, Protocol::Hrana)?;
         let own = Temporary {
-            prefix,
+            prefix: claim.prefix.clone(),
             objects: BTreeSet::new(),
         };
         Ok(Self {
             own,
+            _claim: claim,
             is_tentative: false,
             is_stale: false,
         })
-    }
-}
-
-impl Drop for Tables {
-    fn drop(&mut self) {
-        claims().remove(&self.own.prefix);
     }
 }
 
@@ -249,34 +287,56 @@ async fn await_temporary(slot: &mut EngineSlot) {
 async fn sweep(engine: Arc<Engine>, way: Option<Arc<Forwarder>>) -> Result<(), WireError> {
     let mut left = engine.temporary_tables();
     left.retain(|table| is_left(table, way.as_deref()));
-    for table in left {
+    for tables in left.chunks(SWEPT_AT_ONCE) {
         let mut session = Session::new(engine.session(), way.clone());
         session.restore(SessionState::default());
-        let drop = format!("DROP TABLE IF EXISTS {}", names::quote(&table));
-        session.execute(&drop, Params::default(), false).await?;
+        session.act_as_listener();
+        let mut script = "PRAGMA foreign_keys = OFF; BEGIN IMMEDIATE;".to_owned();
+        for table in tables {
+            script += &format!("DROP TABLE IF EXISTS {};", names::quote(table));
+            if names::is_mysql_temporary(table) && engine.has_name(DEFINITIONS_TABLE) {
+                let name = names::literal(table);
+                script +=
+                    &format!("DELETE FROM {DEFINITIONS_TABLE} WHERE name = {name} COLLATE NOCASE;");
+            }
+        }
+        session.execute_script(&(script + "COMMIT")).await?;
     }
     Ok(())
 }
 
 fn is_left(table: &str, way: Option<&Forwarder>) -> bool {
-    names::temporary_prefix(table).is_some_and(|prefix| {
-        let made = &prefix[names::TEMPORARY.len() + DIGITS..][..DIGITS];
-        let age_s = now_s().saturating_sub(u64::from_str_radix(made, 16).unwrap_or(0));
-        age_s > AGE_MAX.as_secs()
-            || (prefix.starts_with(&prefix_of_node(way)) && !claims().contains(prefix))
-    })
+    let (protocol, gap) = match names::is_mysql_temporary(table) {
+        true => (Protocol::Mysql, 1),
+        false => (Protocol::Hrana, 0),
+    };
+    let node = prefix_of_node(way, protocol);
+    let made = &table[node.len() + gap..][..DIGITS];
+    let prefix = &table[..node.len() + 2 * (gap + DIGITS) + 1];
+    let age_s = now_s().saturating_sub(u64::from_str_radix(made, 16).unwrap_or(0));
+    age_s > AGE_MAX.as_secs()
+        || (prefix.starts_with(&node)
+            && !CLAIMS
+                .lock()
+                .contains(&(database_of(way), prefix.to_owned())))
 }
 
-fn prefix_of_node(way: Option<&Forwarder>) -> String {
+/// Stored tables have these hashes, so neither may change.
+fn prefix_of_node(way: Option<&Forwarder>, protocol: Protocol) -> String {
+    let node = way.map(|way| way.status.borrow().node.to_string());
+    if protocol == Protocol::Mysql {
+        let hash = xxh3_64(node.unwrap_or_default().as_bytes());
+        return format!("{}{hash:016x}", names::MYSQL_TEMPORARY);
+    }
     let mut hasher = DefaultHasher::new();
-    if let Some(way) = way {
-        way.status.borrow().node.hash(&mut hasher);
+    if let Some(node) = node {
+        node.hash(&mut hasher);
     }
     format!("{}{:016x}", names::TEMPORARY, hasher.finish())
 }
 
-fn claims() -> MutexGuard<'static, BTreeSet<String>> {
-    CLAIMS.lock()
+fn database_of(way: Option<&Forwarder>) -> Option<String> {
+    Some(way?.engine.tenant()?.id().to_string())
 }
 
 fn now_s() -> u64 {

@@ -10,6 +10,14 @@ use super::{Forwarded, Session};
 use crate::error::WireError;
 
 impl Session {
+    /// Lets the node's own work see and change what only the MySQL listener may, such as temporary tables.
+    pub fn act_as_listener(&mut self) {
+        self.set_activity(Activity::new(tidegate_engine::activity::Client {
+            protocol: tidegate_engine::activity::Protocol::Mysql,
+            ..Default::default()
+        }));
+    }
+
     /// What it runs from now on belongs to this session of a client.
     pub fn set_activity(&mut self, activity: Activity) {
         if let Ok(local) = self.local.open() {

@@ -43,7 +43,7 @@ pub use tidegate_mysql_schema::types::{
 };
 use tidegate_mysql_schema::{ddl, limits, parsing, upkeep};
 pub use tidegate_mysql_schema::{introducer, quoting};
-pub use translate::{create_steps, drop_steps};
+pub use translate::create_steps;
 pub use translation::{Action, Outline, Translation};
 
 /// What to do for one statement. `shape` is the statement with its string literals taken out as `?`;

@@ -194,7 +194,7 @@ impl Definitions {
             let (kind, name, sql) = (text(row.first()), text(row.get(1)), text(row.get(3)));
             let hidden = !names::is_user(&name)
                 || names::is_auxiliary(&name)
-                || names::is_temporary(&name)
+                || names::temporary_prefix(&name).is_some()
                 || names::same(&name, TABLE);
             found.is_kept |= kind == "table" && names::same(&name, TABLE);
             if kind == "trigger" && !hidden {

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-const PREFIX: &str = "mysql_temporary_";
+use tidegate_sql::names::MYSQL_TEMPORARY as PREFIX;
 
 /// Sets one temporary table apart from all others, and says who has to drop it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]

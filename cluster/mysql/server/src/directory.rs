@@ -8,7 +8,7 @@ use tidegate_engine::log::meta::ClusterId;
 use tidegate_engine::tenant::Tenant;
 use tidegate_tunnel::Tunnels;
 
-use super::{MysqlServer, Serves, early_tables, sweep};
+use super::{MysqlServer, Serves, early_tables};
 
 impl MysqlServer {
     /// It serves named databases too, once they are enabled.
@@ -102,23 +102,22 @@ impl MysqlServer {
         })
     }
 
-    /// Its named database is open. Temporary tables are swept and early ones named until that closes, and the plans go then.
+    /// Its named database is open. Early tables are named until that closes, and the plans go then.
     pub(super) fn note_open(self: &Arc<Self>) {
         let Some(databases) = &self.databases else {
             return;
         };
-        if self.is_swept.swap(true, Ordering::AcqRel) {
+        if self.is_watched.swap(true, Ordering::AcqRel) {
             return;
         }
         let (server, mut engine) = (self.clone(), self.front.engine.clone());
         databases.parts().tasks.spawn_short(async move {
             tokio::select! {
-                _ = sweep(server.clone()) => {}
                 () = early_tables::name_while_open(&server) => {}
                 () = engine.closed() => {}
             }
             server.plans.forget();
-            server.is_swept.store(false, Ordering::Release);
+            server.is_watched.store(false, Ordering::Release);
         });
     }
 }

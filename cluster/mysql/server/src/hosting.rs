@@ -36,10 +36,6 @@ impl MysqlServer {
             Arc::new(Semaphore::new(self.config.connections_max)),
         );
         tunnels.serve(Protocol::Mysql, move |head, tunnel| {
-            if server.config.address.is_none() && server.config.socket.is_none() {
-                // No listener sweeps the temporary tables of `default`.
-                server.note_open();
-            }
             host(server.clone(), places.clone(), head, tunnel)
         });
     }

@@ -76,11 +76,9 @@ pub use early_tables::{EarlyTables, convert_early_tables};
 pub use listener::serve;
 pub use script::Script;
 pub use session::defaults::NodeDefaults;
-pub use temporary::sweep;
 pub use tidegate_mysql_schema::upgrade::EarlyTable;
 
 use plans::Plans;
-use temporary::Claims;
 use tidegate_databases::{Database, Databases, Id};
 use tidegate_engine::activity;
 use tidegate_engine::store::Synchronous;
@@ -101,7 +99,6 @@ pub struct MysqlServer {
     defaults: NodeDefaults,
     plans: Plans,
     bodies: bodies::Bodies,
-    claims: Claims,
     snapshots: shared_snapshots::Snapshots,
     shared_snapshots: shared_snapshots::SharedSnapshots,
     started: Instant,
@@ -112,8 +109,8 @@ pub struct MysqlServer {
     named: Mutex<HashMap<Id, Weak<Self>>>,
     /// The one for sessions without a database.
     empty: OnceLock<Arc<Self>>,
-    /// A task sweeps the temporary tables of its named database.
-    is_swept: AtomicBool,
+    /// A task watches its named database until that closes.
+    is_watched: AtomicBool,
     /// The servers of all databases share this.
     early_tables: watch::Sender<EarlyTables>,
 }
@@ -136,7 +133,6 @@ impl MysqlServer {
             defaults: NodeDefaults::default(),
             plans: Plans::default(),
             bodies: bodies::Bodies::default(),
-            claims: Claims::default(),
             snapshots: shared_snapshots::Snapshots::default(),
             shared_snapshots: shared_snapshots::SharedSnapshots::default(),
             started: Instant::now(),
@@ -145,7 +141,7 @@ impl MysqlServer {
             tunnels: None,
             named: Mutex::default(),
             empty: OnceLock::new(),
-            is_swept: AtomicBool::new(false),
+            is_watched: AtomicBool::new(false),
             early_tables: watch::Sender::default(),
         }
     }

@@ -167,6 +167,7 @@ impl Plans {
         // Asked before the tables are read: if they change meanwhile, the next statement reads them again.
         let state = engine.schema_state();
         let session = &mut RowSession::new(engine.internal_session(), None);
+        session.act_as_listener();
         let known = self.exact().and_then(|(earlier, texts)| {
             Some(Earlier {
                 changed: state.tables_changed_since(&earlier)?,

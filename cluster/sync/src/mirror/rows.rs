@@ -2,8 +2,9 @@
 
 use rusqlite::types::{ToSqlOutput, ValueRef as Stored};
 use rusqlite::{Connection, params_from_iter};
+use tidegate_engine::builtins::DEFINITIONS_TABLE;
 use tidegate_engine::mirror::{Definition, Table};
-use tidegate_engine::names::quote;
+use tidegate_engine::names::{is_lasting_sql, quote};
 use tidegate_engine::{Error, ReadView, Result, Value, ValueRef};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -22,6 +23,8 @@ pub(super) struct Rows {
     insert: String,
     delete: String,
     between: String,
+    /// The rows that clients may see meet this condition.
+    shown: Option<String>,
 }
 
 /// Work from one snapshot into a mirror.
@@ -48,12 +51,19 @@ impl Rows {
             // Not the table's own ON CONFLICT, which could drop a row.
             insert: format!("INSERT OR FAIL INTO {name} ({list}) VALUES ({marks})"),
             delete: format!("DELETE FROM {name}"),
-            between: format!(" WHERE {rowid} >= ? AND {rowid} <= ?"),
+            between: format!("{rowid} >= ? AND {rowid} <= ?"),
+            shown: (table.name == DEFINITIONS_TABLE
+                && definition.columns.iter().any(|it| it == "name"))
+            .then(|| is_lasting_sql("name")),
         }
     }
 
     fn within(&self, sql: &str, range: Range) -> String {
-        [sql, range.map_or("", |_| &self.between)].concat()
+        match (range.map(|_| &self.between), &self.shown) {
+            (Some(between), Some(shown)) => format!("{sql} WHERE {between} AND {shown}"),
+            (Some(only), None) | (None, Some(only)) => format!("{sql} WHERE {only}"),
+            (None, None) => sql.to_owned(),
+        }
     }
 }
 

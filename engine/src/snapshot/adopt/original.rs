@@ -215,7 +215,7 @@ fn schema_objections(rows: &[SchemaRow]) -> Vec<Objection> {
     }
     for row in rows
         .iter()
-        .filter(|r| names::is_internal(&r.name) || names::is_temporary(&r.name))
+        .filter(|r| names::is_internal(&r.name) || names::temporary_prefix(&r.name).is_some())
     {
         let message =
             "the name has a prefix that is reserved for Tidegate and the engine; rename or drop it";

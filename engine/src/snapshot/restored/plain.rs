@@ -6,6 +6,7 @@
 
 use std::path::Path;
 
+use tidegate_sql::builtins::DEFINITIONS_TABLE;
 use tidegate_sql::markers;
 use turso_parser::ast::Expr;
 
@@ -150,6 +151,10 @@ fn make_plain(connection: &mut Connection, names: &Names) -> Result<()> {
         if names::is_temporary(name) || (names::is_internal(name) && !name.starts_with("__turso_"))
         {
             connection.execute(&format!("DROP TABLE {}", names::quote(name)), &[])?;
+        }
+        if names::is_mysql_temporary(name) && connection.has_column(DEFINITIONS_TABLE, "name") {
+            let forget = format!("DELETE FROM {DEFINITIONS_TABLE} WHERE name = ? COLLATE NOCASE");
+            connection.execute(&forget, &[name.into()])?;
         }
     }
     Ok(())

@@ -292,7 +292,7 @@ pub fn create_steps(table: &Table) -> Result<Vec<Step>, MysqlError> {
 }
 
 /// The steps that drop tables by their stored names, and their definitions where those are kept.
-pub fn drop_steps(tables: &[&str], is_kept: bool) -> Vec<Step> {
+fn drop_steps(tables: &[&str], is_kept: bool) -> Vec<Step> {
     let mut steps = Vec::new();
     for name in tables {
         steps.push(ddl(format!("DROP TABLE IF EXISTS {}", names::quote(name))));

@@ -40,7 +40,7 @@ use tidegate_mysql_schema::{parsing, upgrade};
 
 use crate::translation::Outline;
 pub use broken_rows::broken_rows;
-pub use create::{create_steps, drop_steps};
+pub use create::create_steps;
 pub use insert_ids::COMPARED_MAX;
 pub use programs::define_program;
 pub use views::define_view;

@@ -35,6 +35,14 @@ pub(crate) struct Mistake {
 }
 
 impl Mistake {
+    /// Only the MySQL listener may send the statement.
+    pub fn outside_mysql(message: String) -> Self {
+        Self {
+            message,
+            is_valid_in_mysql: true,
+        }
+    }
+
     pub fn check(&self, is_translated: bool) -> Result<()> {
         match is_translated && self.is_valid_in_mysql {
             true => Ok(()),
