@@ -45,11 +45,25 @@ export class Connection {
   #base = HOME;
   #hasMovedToWitness = false;
   #requests = new AbortController();
-  #token = sessionStorage.getItem(TOKEN_KEY);
   /** Where browsers reach the other nodes, by name. @type {Map<string, string>} */
   origins = new Map();
   /** @type {Session | null} */
   session = null;
+
+  constructor() {
+    // The back/forward cache keeps a page with its rows, also when another page of the tab has signed out since.
+    const shownFor = this.#token;
+    addEventListener("pageshow", () => {
+      if (this.#token === shownFor) return;
+      document.body.replaceChildren();
+      location.reload();
+    });
+  }
+
+  /** All pages of a tab share it, so no page keeps a copy. */
+  get #token() {
+    return sessionStorage.getItem(TOKEN_KEY);
+  }
 
   get hasToken() {
     return this.#token !== null;
