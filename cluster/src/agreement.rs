@@ -15,13 +15,16 @@ const OF_WITNESSES: [&str; 3] = ["cluster.name", "cluster.mode", "cluster.lease"
 
 /// The value `auto` has a digest of its own, so that it differs from a number only on nodes that know it.
 const ACK_IS_AUTO: &str = "cluster.ack.auto";
+/// These two were off by default in release 0.5.0. A node on which one is on gives its digest only under this name.
+const PROTECTS_MIGRATIONS: &str = "databases.protect_migrations.default";
+const RESTRICTS_JWTS: &str = "databases.restrict_jwts.default";
 
 /// Returns a digest for each key that the key table marks, and that has an effect on this node.
 pub(crate) fn digests(config: &Config) -> BTreeMap<&'static str, u32> {
     KEYS.iter()
         .filter(|key| key.scope == Scope::Cluster)
         .map(|key| key.path)
-        .chain([ACK_IS_AUTO])
+        .chain([ACK_IS_AUTO, PROTECTS_MIGRATIONS, RESTRICTS_JWTS])
         .filter(|path| !config.cluster.is_witness || OF_WITNESSES.contains(path))
         .filter_map(|path| {
             let text = format!("{path}={}", meaning(path, config)?);
@@ -66,9 +69,11 @@ fn meaning(path: &str, config: &Config) -> Option<Value> {
         "sql.script_statements_max" => json!(sql.script_statements_max),
         "databases.max" => json!(databases.max),
         "databases.keep_dropped" => micros(databases.keep_dropped),
-        "databases.protect_migrations" => json!(databases.protect_migrations),
+        "databases.protect_migrations" if !databases.protect_migrations => json!(false),
+        PROTECTS_MIGRATIONS => json!(databases.protect_migrations),
         "databases.require_name" => json!(databases.require_name),
-        "databases.restrict_jwts" => json!(databases.restrict_jwts),
+        "databases.restrict_jwts" if !databases.restrict_jwts => json!(false),
+        RESTRICTS_JWTS => json!(databases.restrict_jwts),
         "databases.host_suffix" => json!(databases.host_suffix),
         "mysql.database" => json!(config.mysql.database),
         "mysql.time_zone" => json!(config.mysql.time_zone.to_lowercase()),

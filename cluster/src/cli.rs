@@ -5,8 +5,9 @@ use std::time::Duration;
 
 pub use tidegate_cli::{Exit, Failure, Output};
 use tidegate_cli::{ServeArgs, fit_into};
+use tidegate_node::config::Config;
 use tidegate_node::options::to_usize;
-use tidegate_node::{capacity, deadlines, stderr};
+use tidegate_node::{capacity, deadlines, privacy, stderr};
 
 use crate::daemon::{self, Error};
 use crate::{preflight, telemetry};
@@ -25,7 +26,8 @@ pub fn main() -> ExitCode {
 fn serve(args: ServeArgs) -> Result<Exit, Failure> {
     // A pipe could not be read a second time.
     let may_begin_again = args.flags.file.as_ref().is_none_or(|file| file.is_file());
-    let (config, warnings) = args.flags.resolve().map_err(Failure::usage)?;
+    let (mut config, warnings) = args.flags.resolve().map_err(Failure::usage)?;
+    require_meant_authentication(&config)?;
     let limits = Limits::read();
     let sizes = Sizes::derive(&config, &limits);
     if may_begin_again {
@@ -38,6 +40,7 @@ fn serve(args: ServeArgs) -> Result<Exit, Failure> {
     tidegate_cli::govern_memory().map_err(Failure::usage)?;
     stderr::start().map_err(Failure::usage)?;
     telemetry::init(&config.log).map_err(Failure::usage)?;
+    privacy::establish(&mut config);
     for warning in warnings {
         tracing::warn!("{warning}");
     }
@@ -73,5 +76,17 @@ fn exit_of(error: &Error) -> Exit {
         Error::Engine(error) if error.is_fatal() => Exit::Fatal,
         Error::Engine(_) | Error::Task(..) | Error::Signals(_) => Exit::Failure,
         Error::Listen(..) | Error::Scratch(..) | Error::Unsupported(_) => Exit::Usage,
+    }
+}
+
+/// The variable that gives a command its token differs by one letter from the one that makes a node ask for tokens.
+fn require_meant_authentication(config: &Config) -> Result<(), Failure> {
+    let mut given = tidegate_cli::TOKEN_VARIABLES.into_iter();
+    match given.find(|name| std::env::var_os(name).is_some_and(|it| !it.is_empty())) {
+        Some(name) if config.auth.sources.is_none() => Err(Failure::usage(format!(
+            "{name} is for clients, and this node would ask for no token: set TIDEGATE_TOKENS_FILE to enable \
+             authentication, or unset {name}"
+        ))),
+        _ => Ok(()),
     }
 }

@@ -1,8 +1,8 @@
 //! Editing the files that a running node reloads: certificates, keys and the tokens file.
 
-use std::fs::{self, File, Metadata};
+use std::fs::{self, File, Metadata, Permissions};
 use std::io::{self, Write};
-use std::os::unix::fs::OpenOptionsExt;
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 use tidegate_engine::disk::keep_owner;
@@ -31,6 +31,20 @@ pub fn replace(path: &Path, text: &str, mode: u32) -> io::Result<()> {
     }
     // Otherwise a power cut could bring a revoked token back.
     File::open(directory_of(&path))?.sync_all()
+}
+
+/// Takes away the right of every user to read a secret, or says that this user cannot. A group keeps its right, because
+/// Kubernetes mounts secrets so.
+pub fn close_secret(path: &Path) {
+    let Some(open) = fs::metadata(path)
+        .ok()
+        .filter(|it| it.is_file() && it.mode() & 0o007 != 0)
+    else {
+        return;
+    };
+    if let Err(error) = fs::set_permissions(path, Permissions::from_mode(open.mode() & !0o007)) {
+        tracing::warn!(%error, "{} is readable by every user of this machine", path.display());
+    }
 }
 
 fn stage(path: &Path, text: &str, mode: u32, before: Option<Metadata>) -> io::Result<()> {

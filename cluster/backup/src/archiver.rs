@@ -340,10 +340,9 @@ impl Archiver {
             )
         });
         let repaired = archive.and_then(|archive| archive.recent_repair(now));
-        let misplaced = || destination::doubt(&self.to, &self.access);
         let cause = stall.not_shared().or(stalled);
         let cause = cause.or(archive.and_then(Archive::base_problem));
-        cause.or(repaired).or(ahead).or_else(misplaced)
+        cause.or(repaired).or(ahead)
     }
 
     fn stalled(&self, tip: Option<&Tip>, stall: &mut Stall, now: Instant) -> Option<String> {

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::sync::mpsc::sync_channel;
 
 pub use tidegate_node::config::backup::{
-    Access, BUCKET, check, directory, doubt, ignored_variables,
+    Access, BUCKET, check, directory, diverting_variable, doubt, ignored_profile,
 };
 use tidegate_node::{capacity, threads};
 

@@ -33,6 +33,9 @@ use tidegate_backup::found::Writer;
 use tidegate_backup::restore::{Becomes, Export};
 use tidegate_backup::scratch::Scratch;
 
+/// A command that writes a file says this unless it was told which database to take.
+pub(crate) const ONE_DATABASE: &str = "the cluster has named databases, and a file holds only one: pass --database NAME, or --database default";
+
 /// The first line of a copy is shorter than this: some 100,000 tables.
 const HEAD_BYTES_MAX: usize = 16 << 20;
 
@@ -51,7 +54,7 @@ pub struct BackupArgs {
     /// Writes the database into a plain SQLite file instead, which `tidegate import` accepts; `-` is standard output
     #[arg(long, value_name = "FILE")]
     file: Option<PathBuf>,
-    /// Backs up only this database, with --to or --file. Default: all databases, or `default` with --file
+    /// Backs up only this database, with --to or --file. Default: all databases; --file needs it after `db enable`
     #[arg(long, value_name = "NAME", value_parser = super::db::name)]
     database: Option<Name>,
     #[command(flatten)]
@@ -339,9 +342,7 @@ async fn live(node: &Node) -> Result<Option<Vec<Row>>, Failure> {
 /// The node, with the database that goes into a file.
 async fn exported(node: Node, only: Option<&Name>) -> Result<Node, Failure> {
     if only.is_none() && matches!(live(&node).await, Ok(Some(_))) {
-        eprintln!(
-            "tidegate: warning: the file holds only `default`: --database NAME exports a named database"
-        );
+        return Err(Failure::usage(ONE_DATABASE));
     }
     match only.filter(|name| name.as_str() != DEFAULT) {
         Some(name) => node.in_database(name.as_str()),

@@ -27,8 +27,16 @@ pub struct CheckArgs {
     /// Checks a dump of MySQL or MariaDB by loading it into a temporary node, which needs room in TMPDIR
     #[arg(long, conflicts_with = "encoding")]
     mysql: bool,
-    /// With --mysql, also exits with 1 if the loaded database has a warning, and with 2 if a part of it was not tried
-    #[arg(long, requires = "mysql")]
+    /// With --mysql, exits with 1 if the loaded database has a warning, and with 2 if a part of it was not tried
+    #[arg(
+        long,
+        default_value_t = true,
+        num_args = 0..=1,
+        require_equals = true,
+        default_missing_value = "true",
+        action = clap::ArgAction::Set,
+        value_name = "BOOL"
+    )]
     strict: bool,
 }
 

@@ -26,7 +26,7 @@ use super::{Exit, Failure, Output};
 use buckets::{Buckets, Rows};
 use facts::{Facts, Settings};
 use layout::{Layout, Object, objects};
-use report::{Report, TableReport};
+use report::{Report, TableReport, Warning};
 use scan::Scan;
 use server::Server;
 
@@ -35,7 +35,8 @@ An address is mysql://USER@HOST[:PORT]/DATABASE[?ssl-mode=MODE&ssl-ca=FILE]. MOD
 required or verify_identity (the default with ssl-ca). A password comes from its file, or from
 TIDEGATE_SOURCE_PASSWORD and TIDEGATE_COPY_PASSWORD.
 
-Exit codes: 0 equal; 1 different, or with --strict a warning; 2 a server could not be read; 3 invalid usage, or no connection.";
+Exit codes: 0 equal; 1 different; 2 something could not be read or judged, such as a body that is worded differently;
+3 invalid usage, or no connection.";
 
 /// The two databases, and what to compare of them.
 #[derive(Args)]
@@ -57,8 +58,16 @@ pub struct CompareArgs {
     /// Compares only the six digits of a FLOAT that mysqldump writes
     #[arg(long)]
     round_floats: bool,
-    /// Also exits with 1 for a warning: of different settings, definitions or bodies, or of one database given twice
-    #[arg(long)]
+    /// Settings, definitions and bodies count for the exit code; with --strict=false only rows, keys and names do
+    #[arg(
+        long,
+        default_value_t = true,
+        num_args = 0..=1,
+        require_equals = true,
+        default_missing_value = "true",
+        action = clap::ArgAction::Set,
+        value_name = "BOOL"
+    )]
     strict: bool,
 }
 
@@ -81,12 +90,12 @@ pub async fn run(args: CompareArgs, output: Output) -> Result<Exit, Failure> {
     drop(pair.meter);
     tokio::join!(pair.source.close(), pair.copy.close());
     report.print(output);
-    Ok(
-        match report.is_equal() && (!args.strict || report.warnings.is_empty()) {
-            true => Exit::Success,
-            false => Exit::Failure,
-        },
-    )
+    Ok(match () {
+        () if !report.is_equal() => Exit::Failure,
+        () if !args.strict || report.warnings.is_empty() => Exit::Success,
+        () if report.warnings.iter().all(|it| it.is_doubt) => Exit::Inconclusive,
+        () => Exit::Failure,
+    })
 }
 
 struct Pair {
@@ -150,10 +159,12 @@ impl Pair {
                 both,
                 Facts::differences,
             ));
-            warnings.extend(rights::warnings(&mut self.source).await?);
+            let unseen = rights::warnings(&mut self.source).await?;
+            warnings.extend(unseen.into_iter().map(Warning::doubt));
         }
         if is_one_database {
-            warnings.push("Both addresses lead to one database, so the comparison proves nothing about a move.".to_owned());
+            let why = "Both addresses lead to one database, so the comparison proves nothing about a move.";
+            warnings.push(Warning::doubt(why.to_owned()));
         }
         Ok(Report {
             is_whole: chosen.is_empty(),
@@ -165,7 +176,7 @@ impl Pair {
         })
     }
 
-    async fn differing_settings(&mut self) -> Vec<String> {
+    async fn differing_settings(&mut self) -> Vec<Warning> {
         let both = tokio::join!(
             Settings::read(&mut self.source),
             Settings::read(&mut self.copy)
@@ -258,15 +269,13 @@ async fn facts_of(server: &mut Server, object: &Object) -> Result<Facts, Failure
 fn differences<T>(
     what: &str,
     both: (Result<T, Failure>, Result<T, Failure>),
-    between: fn(&T, &T) -> Vec<String>,
-) -> Vec<String> {
+    between: fn(&T, &T) -> Vec<Warning>,
+) -> Vec<Warning> {
     match both {
         (Ok(ours), Ok(theirs)) => between(&ours, &theirs),
         (Err(failure), _) | (_, Err(failure)) => {
-            vec![format!(
-                "The {what} could not be compared: {}.",
-                failure.message
-            )]
+            let why = format!("The {what} could not be compared: {}.", failure.message);
+            vec![Warning::doubt(why)]
         }
     }
 }

@@ -28,10 +28,19 @@ pub enum ConfigCommand {
 pub struct FileArgs {
     /// Configuration file, in TOML
     file: PathBuf,
-    /// Also exits with 1 if this user cannot use a file, certificate or address on this machine
-    #[arg(long, env = "TIDEGATE_CHECK_STRICT")]
+    /// Exits with 1 if this user cannot use a file, certificate or address here; --strict=false is for another machine's file
+    #[arg(
+        long,
+        env = "TIDEGATE_CHECK_STRICT",
+        default_value_t = true,
+        num_args = 0..=1,
+        require_equals = true,
+        default_missing_value = "true",
+        action = clap::ArgAction::Set,
+        value_name = "BOOL"
+    )]
     strict: bool,
-    /// A file or directory that will be provided later, so that --strict only warns if it cannot be opened
+    /// A file or directory that will be provided later, so that the check only warns if it cannot be opened
     #[arg(
         long,
         value_name = "PATH",
@@ -61,7 +70,7 @@ pub fn run(command: &ConfigCommand, preflight: Preflight, output: Output) -> Res
     }
 }
 
-/// Returns the problems and the warnings. Without `--strict`, the configuration may be for another machine or user.
+/// Returns the problems and the warnings. With `--strict=false`, the configuration may be for another machine or user.
 fn check(low: &Low, args: &FileArgs, preflight: Preflight) -> (Problems, Vec<Problem>) {
     let unreadable = unreadable_files(low);
     let mut problems = match Config::resolve(low) {

@@ -233,6 +233,9 @@ impl Member {
         let mut command = Command::new(std::env::current_exe()?);
         command.args(["serve", "--until-stdin-closes", "--node-id", self.id]);
         command.args(["--log-format", "text"]);
+        for name in crate::TOKEN_VARIABLES {
+            command.env_remove(name);
+        }
         if !self.log.is_verbose {
             command.args(["--log-level", "warn"]);
         }

@@ -192,6 +192,16 @@ pub fn main(
             return exit.into();
         }
     };
+    if matches!(
+        cli.command,
+        Command::Dev(_)
+            | Command::Backup(_)
+            | Command::Restore(_)
+            | Command::Import(_)
+            | Command::Sql(_)
+    ) {
+        tidegate_node::privacy::create_private_files();
+    }
     let outcome = match cli.command {
         Command::Serve(args) => serve(*args),
         Command::Dev(args) => block_on(dev::run(args)),
@@ -240,6 +250,9 @@ pub fn main(
         }
     }
 }
+
+/// These variables give a client its token.
+pub const TOKEN_VARIABLES: [&str; 2] = ["TIDEGATE_TOKEN_FILE", "TIDEGATE_TOKEN"];
 
 /// The memory of a node holds rows and keys, and that of a command a token or the key of an authority: a crash must
 /// not write them to a disk. To get a core file, raise the limit of the running process.

@@ -17,6 +17,7 @@ use super::interrupt::Interrupt;
 use super::store::StoreArgs;
 use super::{Exit, Failure, Output, clusters, counted};
 use named::Named;
+use tidegate_backup::at::Topic;
 use tidegate_backup::at::{At, described};
 use tidegate_backup::destination::GLIMPSE;
 use tidegate_backup::folder::{self, Folder};
@@ -50,7 +51,7 @@ pub struct RestoreArgs {
     #[arg(long, conflicts_with_all = ["file", "at"])]
     as_replica: bool,
     /// Restores only this database, which may be `default`. In a data directory it becomes `default`. Default: all
-    /// databases, or `default` with --file and --table
+    /// databases, or `default` with --table; --file needs it after `db enable`
     #[arg(long, value_name = "NAME", value_parser = super::db::name, conflicts_with_all = ["as_replica", "config"])]
     database: Option<Name>,
     /// Recovery target: a time such as 2026-12-17T18:00:05Z, '5m ago' or @1797530405, or a position (a bare number).
@@ -92,7 +93,7 @@ impl RestoreArgs {
 }
 
 /// Brings it back. Exit code 1 when it does not hold what it should; nothing is restored then. 2 when nothing was read
-/// from live rows at the very state that was reached.
+/// from live rows at the very state that was reached, or when that state may not be the requested one.
 pub async fn run(args: RestoreArgs, output: Output) -> Result<Exit, Failure> {
     let config = args.config.as_ref().map(|file| {
         let flags = ConfigFlags {
@@ -121,8 +122,11 @@ pub async fn run(args: RestoreArgs, output: Output) -> Result<Exit, Failure> {
     let _unfinished = fills.then(|| Unfinished::mark(data_dir));
     let mut warnings = Vec::new();
     let (folder, mut plan) = plan(&args, &mut warnings)?;
-    check(&args, &folder, &mut plan, &mut warnings)?;
+    let reaches_target = check(&args, &folder, &mut plan, &mut warnings)?;
     let is_whole = args.database.is_none() && transfer.is_none();
+    if is_whole && args.file.is_some() && has_catalog(&args, folder.cluster()) {
+        return Err(Failure::usage(crate::backup::ONE_DATABASE));
+    }
     let named = match into {
         Becomes::Node(_) if is_whole => plan_all(&args, folder.cluster(), &mut warnings)?,
         _ => None,
@@ -155,7 +159,7 @@ pub async fn run(args: RestoreArgs, output: Output) -> Result<Exit, Failure> {
         is_proven &= restored.is_proven;
         restored.keep().map_err(Failure::failed)?;
     } else if is_whole && (has_databases || has_catalog(&args, folder.cluster())) {
-        is_proven &= !matches!(into, Becomes::Node(_));
+        is_proven &= matches!(into, Becomes::Replica(_));
         warnings.push(omission(&into).to_owned());
     }
     let mut tables = None;
@@ -171,7 +175,7 @@ pub async fn run(args: RestoreArgs, output: Output) -> Result<Exit, Failure> {
         tables.as_deref(),
         output,
     );
-    Ok(match is_proven {
+    Ok(match is_proven && reaches_target {
         true => Exit::Success,
         false => Exit::Inconclusive,
     })
@@ -191,26 +195,34 @@ fn target(args: &RestoreArgs, data_dir: &Path) -> Result<Becomes, Failure> {
     Ok(into)
 }
 
-/// Holds a plan against `--at` and `--prove`.
+/// Holds a plan against `--at` and `--prove`. Returns false if it may end before the target.
 fn check(
     args: &RestoreArgs,
     folder: &Folder,
     plan: &mut Plan,
     warnings: &mut Vec<String>,
-) -> Result<(), Failure> {
+) -> Result<bool, Failure> {
     let unreadable = plan.unreadable().iter();
     warnings.extend(unreadable.map(|why| format!("a backup was skipped: {why}")));
+    let mut doubts = Vec::new();
     if let Some(at) = &args.at {
         at.require_no_time(plan).map_err(Failure::usage)?;
-        warnings.extend(at.warnings(plan));
+        for (topic, text) in at.warnings_by_topic(plan) {
+            match topic {
+                Topic::TimeZone => warnings.push(text),
+                Topic::EndOfArchive | Topic::Other => doubts.push(text),
+            }
+        }
         if args.named().is_some() {
-            warnings.extend(gaps::warning(folder, plan, at.target).map_err(Failure::failed)?);
+            doubts.extend(gaps::warning(folder, plan, at.target).map_err(Failure::failed)?);
         }
     }
     if args.prove {
         plan.end_proven();
     }
-    Ok(())
+    let is_certain = doubts.is_empty();
+    warnings.append(&mut doubts);
+    Ok(is_certain)
 }
 
 /// The catalog that `--at` and `--epoch` ask for.

@@ -1,6 +1,6 @@
 //! Options for reaching a backup destination. Commands take the same ones as a node.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::Args;
 
@@ -49,8 +49,14 @@ impl StoreArgs {
     /// The place that was named.
     pub fn open(&self, to: &str) -> Result<Destination, Failure> {
         let access = self.access();
-        let ignored = destination::ignored_variables(to, &access);
-        for warning in destination::doubt(to, &access).into_iter().chain(ignored) {
+        // A command inherits the endpoint of its node, and may still be given a directory.
+        let is_directory =
+            to.starts_with(['/', '.']) || Path::new(destination::directory(to)).is_dir();
+        let doubt = destination::doubt(to, &access).filter(|_| !is_directory);
+        if let Some(why) = doubt.or_else(|| destination::diverting_variable(to, &access)) {
+            return Err(Failure::usage(why));
+        }
+        if let Some(warning) = destination::ignored_profile(to) {
             eprintln!("tidegate: warning: {warning}");
         }
         destination::connect(to, &access).map_err(Failure::usage)

@@ -186,7 +186,7 @@ impl List {
         tokens::check_size(text)
             .map_err(|why| self.failed(&format!("nothing was changed; {why}")))?;
         let before = fs::metadata(&self.file).ok();
-        files::replace(&self.file, text, 0o644).map_err(|error| self.failed(&error))?;
+        files::replace(&self.file, text, 0o600).map_err(|error| self.failed(&error))?;
         if before.is_some_and(|before| before.nlink() > 1) {
             let file = self.file.display();
             eprintln!(

@@ -326,6 +326,7 @@ impl Authentication {
             Unknown::Missing => "no token was sent".to_owned(),
             Unknown::Wrong => "unknown token".to_owned(),
             Unknown::Ended(name) => format!("the token of {name} has expired"),
+            Unknown::Unmet(claim) => (*claim).to_owned(),
         };
         tell_denial(address, &format!("{what}: {reason}"));
         told(why)
@@ -477,6 +478,7 @@ fn told(why: &Unknown) -> WireError {
              Bearer TOKEN`"
         }
         Unknown::Wrong | Unknown::Ended(_) => "the token is unknown, has expired or was revoked",
+        Unknown::Unmet(claim) => claim,
     };
     WireError::new(ErrorCode::Unauthenticated, message)
 }

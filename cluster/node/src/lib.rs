@@ -33,6 +33,7 @@ pub mod history;
 pub mod identity;
 pub mod mounted;
 pub mod options;
+pub mod privacy;
 pub mod scratch;
 pub mod seen;
 pub mod status;

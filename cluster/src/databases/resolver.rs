@@ -10,7 +10,6 @@ use axum::extract::Request;
 use axum::http::{HeaderValue, header};
 use axum::response::Response;
 use axum::{Extension, Router};
-use tidegate_access::log_throttle::LogThrottle;
 use tidegate_access::routes::{Need, Reach, route_of};
 use tidegate_databases::{Databases, Name};
 use tidegate_engine::ErrorCode;
@@ -19,7 +18,7 @@ use tidegate_front::authentication::{Authentication, Selected};
 use tidegate_front::direct::{self, Pipeline};
 use tidegate_front::error::WireError;
 use tidegate_front::error_reply;
-use tidegate_front::hrana::websocket::{Lookup, NameIgnored};
+use tidegate_front::hrana::websocket::Lookup;
 use tidegate_front::listener::{Answer, Place, Routes};
 use tidegate_front::seats::Seat;
 use tidegate_node::status::Role;
@@ -114,6 +113,7 @@ impl Resolver {
         request: &mut Request,
         place: Option<&Place>,
     ) -> Result<Option<Answer>, WireError> {
+        selection::refuse_encryption_key(request)?;
         let wish = Wish::take(request)?;
         let is_enabled = self.databases.is_enabled();
         let has_prefix = is_enabled && request.uri().path().starts_with("/db/");
@@ -121,7 +121,7 @@ impl Resolver {
         let lacks_name = is_enabled
             && place.is_some()
             && selection::lacks_required_name(request, &self.databases);
-        let name = selection::select(request, &self.databases, is_enabled)?;
+        let name = selection::select(request, &self.databases)?;
         tidegate_front::freshness::take_from_path(request)?;
         tidegate_sync::trim_slashes(request);
         if lacks_name && tidegate_tunnel::is_for_rows(request) {
@@ -199,9 +199,6 @@ impl Resolver {
                 self.pipeline_anywhere(None, request, place)
                     .unwrap_or_else(|| self.forward(request, place))
             }),
-            None if !is_witness && selection::names_another(request, &self.databases) => {
-                Some(Box::pin(self.clone().ignore_name(take(request, place))))
-            }
             None => None,
         }
     }
@@ -268,32 +265,6 @@ impl Resolver {
         }
     }
 
-    /// Released versions ignore the header, and so does a cluster without named databases.
-    async fn ignore_name(self: Arc<Self>, mut request: Request) -> Result<Response, Infallible> {
-        static WARNED: LogThrottle = LogThrottle::new();
-        if let Err(error) = self.check_informed().await {
-            return self.refuse(request, error).await;
-        }
-        let this = self.clone();
-        let lookup = Lookup::new(move || this.clone().still_default());
-        request.extensions_mut().insert(NameIgnored(lookup));
-        if WARNED.is(None, selection::NAMESPACE) {
-            tracing::warn!(
-                "a client names a database by x-namespace or by its host, and gets `default`: after `tidegate db enable` \
-                 it will get the database that it names"
-            );
-        }
-        self.default.clone().oneshot(request).await
-    }
-
-    /// For each message of a WebSocket whose name was ignored.
-    async fn still_default(self: Arc<Self>) -> Result<Arc<front::Frontend>, WireError> {
-        if self.databases.is_announced() || self.databases.is_enabled() {
-            self.check_informed().await?;
-        }
-        Ok(self.databases.parts().frontend.clone())
-    }
-
     async fn refuse_name(
         self: Arc<Self>,
         name: Name,
@@ -339,10 +310,6 @@ async fn relay(
     Extension((resolver, wish)): Extension<(Arc<Resolver>, Wish)>,
     mut request: Request,
 ) -> Result<Response, WireError> {
-    // The other node gets neither the header nor the host, and would take the request for `default`.
-    if !resolver.databases.is_enabled() && selection::names_another(&request, &resolver.databases) {
-        resolver.check_informed().await?;
-    }
     if let Some(response) = resolver.gateway.ask_member(wish, &mut request).await? {
         return Ok(response);
     }

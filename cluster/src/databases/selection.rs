@@ -7,29 +7,22 @@ use tidegate_engine::ErrorCode;
 use tidegate_front::error::WireError;
 
 /// libSQL's header. Its `x-namespace-bin` is ignored: clients fill that with the first label of any host.
-pub(super) const NAMESPACE: &str = "x-namespace";
+const NAMESPACE: &str = "x-namespace";
 static HEADER: HeaderName = HeaderName::from_static(NAMESPACE);
 
 /// What follows `/db/` when a client has replaced the last segment of its URL.
 const ROUTES: [&str; 4] = ["v1", "v2", "v3", "v3-protobuf"];
 
-/// The named database of a request, or `None` for `default`. Removes `/db/NAME` from the path. Until named databases are
-/// enabled, only the path counts.
+/// The named database of a request, or `None` for `default`. Removes `/db/NAME` from the path.
 pub(super) fn select(
     request: &mut Request,
     databases: &Databases,
-    is_enabled: bool,
 ) -> Result<Option<Name>, WireError> {
     let in_path = split(request.uri().path())?;
-    if in_path.is_none() && !is_enabled {
-        return Ok(None);
-    }
     let headers = request.headers().get_all(&HEADER).into_iter();
     let headers = headers.map(|value| (NAMESPACE, value.to_str().unwrap_or("?")));
     let host = in_host(request, &databases.parts().config.databases.host_suffix);
-    let others = headers
-        .chain(host.map(|name| ("the host", name)))
-        .filter(|_| is_enabled);
+    let others = headers.chain(host.map(|name| ("the host", name)));
     let mut chosen: Option<(&str, Option<Name>)> = None;
     for (source, text) in in_path
         .map(|(name, _)| ("the path", name))
@@ -66,14 +59,19 @@ pub(super) fn lacks_required_name(request: &Request, databases: &Databases) -> b
         && in_host(request, &config.host_suffix).is_none()
 }
 
-/// True if the header or the host names a database other than `default`.
-pub(super) fn names_another(request: &Request, databases: &Databases) -> bool {
-    let headers = request.headers().get_all(&HEADER).into_iter();
-    let host = in_host(request, &databases.parts().config.databases.host_suffix);
-    headers
-        .map(|value| value.to_str().unwrap_or("?"))
-        .chain(host)
-        .any(|name| !databases.is_default(name))
+/// Refuses a request that has an encryption key. Its client would otherwise believe that the key protects its rows.
+pub(super) fn refuse_encryption_key(request: &Request) -> Result<(), WireError> {
+    let mut names = request.headers().keys();
+    match names.find(|it| it.as_str().starts_with("x-turso-encryption-")) {
+        Some(name) => Err(WireError::new(
+            ErrorCode::Refused,
+            format!(
+                "the request has the header {name}, but Tidegate does not encrypt a database with a client's key: \
+                 remove the client's remote encryption key. Nothing was run"
+            ),
+        )),
+        None => Ok(()),
+    }
 }
 
 /// The name after `/db/`, and the route without its leading slashes.

@@ -54,6 +54,8 @@ pub enum Unknown {
     Wrong,
     /// It was this one's, and has ended.
     Ended(Arc<str>),
+    /// It is a JWT with a good signature, and with a claim that this node cannot honour. Its holder is told which.
+    Unmet(&'static str),
 }
 
 /// What came of credentials, and whether their files are well.
@@ -202,8 +204,7 @@ impl Signers {
             return Ok((signed.if_good()?, signed.scope.clone(), *issued));
         }
         drop(remembered);
-        let claims = self.keys.check_scoped(credential, audience, now);
-        let (Claims { name, role, ends }, scope) = claims.ok_or(Unknown::Wrong)?;
+        let (Claims { name, role, ends }, scope) = self.keys.check(credential, audience, now)?;
         let who = Who {
             name: Some(name.into()),
             role,

@@ -9,10 +9,9 @@ use base64::engine::general_purpose::{URL_SAFE, URL_SAFE_NO_PAD};
 use rustls::pki_types::SubjectPublicKeyInfoDer;
 use rustls::pki_types::pem::PemObject;
 use serde::Deserialize;
+use serde::de::IgnoredAny;
 
-use super::scope::DEFAULT;
-use super::{Role, Scope};
-use crate::log_throttle::LogThrottle;
+use super::{Role, Scope, Unknown};
 
 /// Before the 32 bytes of an Ed25519 key in the form that PEM files hold.
 const SPKI_HEAD: [u8; 12] = [
@@ -52,6 +51,10 @@ struct Payload {
     a: Option<String>,
     id: Option<String>,
     p: Option<Databases>,
+    /// Turso limits a token to tables and actions with this.
+    perm: Option<IgnoredAny>,
+    /// Turso names a group of databases with this.
+    gid: Option<IgnoredAny>,
     tidegate_freshness: Option<String>,
 }
 
@@ -78,18 +81,10 @@ struct Names {
 }
 
 impl Audience {
-    /// RFC 7519, 4.1.3, would refuse such a token. Released versions accept it, so it stays accepted.
-    fn warn_unchecked(&self) {
-        static TOLD: LogThrottle = LogThrottle::new();
-        let named = match self {
-            Self::One(one) => one.clone(),
-            Self::Several(all) => all.join(", "),
-        };
-        if TOLD.is(None, &named) {
-            tracing::warn!(
-                aud = ?named,
-                "accepted a JWT that may be meant for another service: set auth.jwt_audience to have `aud` checked"
-            );
+    fn includes(&self, audience: &str) -> bool {
+        match self {
+            Self::One(one) => one == audience,
+            Self::Several(all) => all.iter().any(|one| one == audience),
         }
     }
 }
@@ -115,20 +110,38 @@ impl Keys {
         }
     }
 
-    /// What a token says, if one of these keys signed it and it is good at this moment.
-    pub fn check(&self, token: &str, audience: Option<&str>, now: i64) -> Option<Claims> {
-        let (claims, scope) = self.check_scoped(token, audience, now)?;
-        let role = scope.role_in(DEFAULT, claims.role)?;
-        Some(Claims { role, ..claims })
-    }
-
-    /// The same for any database. The role is the highest that it has in one.
-    pub(super) fn check_scoped(
+    /// Returns what a token says, if one of these keys signed it and it is good at this moment. The role is the highest
+    /// that it has in a database.
+    pub(super) fn check(
         &self,
         token: &str,
         audience: Option<&str>,
         now: i64,
-    ) -> Option<(Claims, Scope)> {
+    ) -> Result<(Claims, Scope), Unknown> {
+        let payload = self.signed_payload(token).ok_or(Unknown::Wrong)?;
+        let ends = payload
+            .exp
+            .map(|exp| (exp as i64).saturating_add(GRACE_SECONDS));
+        let begins = payload
+            .nbf
+            .map(|nbf| (nbf as i64).saturating_sub(GRACE_SECONDS));
+        if ends.is_some_and(|ends| ends <= now) || begins.is_some_and(|begins| now < begins) {
+            return Err(Unknown::Wrong);
+        }
+        if let Some(why) = payload.unmet_claim(audience) {
+            return Err(Unknown::Unmet(why));
+        }
+        let (role, scope) = payload.rights().ok_or(Unknown::Wrong)?;
+        let freshness = payload.tidegate_freshness.as_deref().unwrap_or("auto");
+        let scope = scope.with_freshness(freshness.parse().map_err(|_| Unknown::Wrong)?);
+        let name = match payload.sub {
+            Some(subject) => format!("jwt:{subject}"),
+            None => "jwt".to_owned(),
+        };
+        Ok((Claims { name, role, ends }, scope))
+    }
+
+    fn signed_payload(&self, token: &str) -> Option<Payload> {
         let (signed, signature) = token.rsplit_once('.')?;
         let (header, payload) = signed.split_once('.')?;
         let header: Header = json(header)?;
@@ -140,70 +153,50 @@ impl Keys {
             let key = UnparsedPublicKey::new(&ED25519, key);
             key.verify(signed.as_bytes(), &signature).is_ok()
         });
-        if !is_signed {
-            return None;
-        }
-        let payload: Payload = json(payload)?;
-        let ends = payload
-            .exp
-            .map(|exp| (exp as i64).saturating_add(GRACE_SECONDS));
-        let begins = payload
-            .nbf
-            .map(|nbf| (nbf as i64).saturating_sub(GRACE_SECONDS));
-        let is_good_now = ends.is_none_or(|ends| now < ends) && begins.is_none_or(|b| b <= now);
-        let is_for_us = audience.is_none_or(|audience| match &payload.aud {
-            None => false,
-            Some(Audience::One(one)) => one == audience,
-            Some(Audience::Several(all)) => all.iter().any(|one| one == audience),
-        });
-        if !is_good_now || !is_for_us {
-            return None;
-        }
-        let (role, scope) = payload.rights()?;
-        let scope = scope.with_freshness(
-            payload
-                .tidegate_freshness
-                .as_deref()
-                .unwrap_or("auto")
-                .parse()
-                .ok()?,
-        );
-        if let (None, Some(named)) = (audience, &payload.aud) {
-            named.warn_unchecked();
-        }
-        let claims = Claims {
-            role,
-            name: match payload.sub {
-                Some(subject) => format!("jwt:{subject}"),
-                None => "jwt".to_owned(),
-            },
-            ends,
-        };
-        Some((claims, scope))
+        is_signed.then(|| json(payload))?
     }
 }
 
 impl Payload {
+    /// Names a claim that restricts the token in a way that this node cannot honour.
+    fn unmet_claim(&self, audience: Option<&str>) -> Option<&'static str> {
+        Some(match (&self.aud, audience) {
+            (Some(_), None) => {
+                "the JWT has the claim `aud`, so it may be meant for another service: set auth.jwt_audience to accept it"
+            }
+            (named, Some(ours)) if !named.as_ref().is_some_and(|it| it.includes(ours)) => {
+                "the JWT's claim `aud` does not name auth.jwt_audience"
+            }
+            _ if self.perm.is_some() => {
+                "the JWT has the claim `perm`, and Tidegate cannot limit a token to tables: issue it without that claim"
+            }
+            _ if self.gid.is_some() && self.id.is_none() && self.p.is_none() => {
+                "the JWT has the claim `gid`, and Tidegate has no groups: name its databases with `id` or `p`"
+            }
+            _ => return None,
+        })
+    }
+
     /// `None` when it is for no database, or says what nobody knows.
     fn rights(&self) -> Option<(Role, Scope)> {
-        if let Some(Databases { ro, rw, roa, rwa }) = &self.p {
-            let mut grants = Vec::new();
-            for (lists, role) in [([ro, roa], Role::Read), ([rw, rwa], Role::Schema)] {
-                let names = lists
-                    .into_iter()
-                    .flatten()
-                    .flat_map(|list| list.ns.iter().flatten());
-                grants.extend(names.map(|name| (name.clone(), role)));
-            }
-            return Some((grants.last()?.1, Scope::of_names(grants)));
-        }
-        let role = match self.a.as_deref() {
+        let highest = match self.a.as_deref() {
             None | Some("rw") => Role::Schema,
             Some("ro") => Role::Read,
             Some(_) => return None,
         };
-        let only = |name| Scope::of_names([(name, role)]);
-        Some((role, self.id.clone().map_or(Scope::DEFAULT, only)))
+        let Some(Databases { ro, rw, roa, rwa }) = &self.p else {
+            let only = |name| Scope::of_names([(name, highest)]);
+            return Some((highest, self.id.clone().map_or(Scope::DEFAULT, only)));
+        };
+        let mut grants = Vec::new();
+        for (lists, role) in [([ro, roa], Role::Read), ([rw, rwa], highest)] {
+            let names = lists
+                .into_iter()
+                .flatten()
+                .flat_map(|list| list.ns.iter().flatten());
+            grants.extend(names.map(|name| (name.clone(), role)));
+        }
+        Some((grants.last()?.1, Scope::of_names(grants)))
     }
 }
 
@@ -268,10 +261,28 @@ mod tests {
     fn role(payload: Value) -> Option<Role> {
         let signer = Signer::new(1);
         let token = signer.sign(&json!({"alg": "EdDSA", "typ": "JWT"}), &payload);
-        signer
-            .keys()
-            .check(&token, None, NOW)
-            .map(|claims| claims.role)
+        let (claims, scope) = signer.keys().check(&token, None, NOW).ok()?;
+        scope.role_in("default", claims.role)
+    }
+
+    #[test]
+    fn a_claim_that_restricts_is_enforced_or_named() {
+        let signer = Signer::new(1);
+        for (payload, claim) in [
+            (json!({"aud": "billing"}), "`aud`"),
+            (json!({"aud": []}), "`aud`"),
+            (json!({"a": "rw", "perm": [{"t": ["notes"]}]}), "`perm`"),
+            (json!({"perm": []}), "`perm`"),
+            (json!({"gid": "g"}), "`gid`"),
+        ] {
+            let token = signer.sign(&json!({"alg": "EdDSA"}), &payload);
+            let refusal = signer.keys().check(&token, None, NOW);
+            assert!(matches!(refusal, Err(Unknown::Unmet(why)) if why.contains(claim)));
+        }
+        let both = json!({"a": "ro", "p": {"rw": {"ns": ["default"]}}});
+        assert_eq!(role(both), Some(Role::Read));
+        let ordinary = json!({"iat": NOW, "iss": "x", "jti": "1", "gid": "g", "id": "default"});
+        assert_eq!(role(ordinary), Some(Role::Schema));
     }
 
     #[test]
@@ -315,7 +326,7 @@ mod tests {
     fn what_another_key_signed_or_nobody_is_not_taken() {
         let (ours, theirs) = (Signer::new(1), Signer::new(2));
         let header = json!({"alg": "EdDSA"});
-        let check = |token: &str| ours.keys().check(token, None, NOW).is_some();
+        let check = |token: &str| ours.keys().check(token, None, NOW).is_ok();
         let good = ours.sign(&header, &json!({"a": "ro"}));
         assert!(check(&good));
         assert!(!check(&theirs.sign(&header, &json!({}))));
@@ -337,7 +348,7 @@ mod tests {
         let signer = Signer::new(1);
         let check = |payload: Value| {
             let token = signer.sign(&json!({"alg": "EdDSA"}), &payload);
-            signer.keys().check(&token, Some("shop"), NOW).is_some()
+            signer.keys().check(&token, Some("shop"), NOW).is_ok()
         };
         assert!(check(json!({"aud": "shop"})) && check(json!({"aud": ["x", "shop"]})));
         assert!(!check(json!({"aud": "x"})) && !check(json!({})));

@@ -19,9 +19,7 @@ use tokio_rustls::server::TlsStream;
 
 use super::chain::{Validity, is_for_servers};
 use super::explain::{explain, of};
-use super::material::{
-    certificates, private_key, provider, roots, sort_chain, warn_of_open_key, wrong_key,
-};
+use super::material::{certificates, private_key, provider, roots, sort_chain, wrong_key};
 use super::peers::{HANDSHAKE_MAX, TlsStatus};
 use crate::enforcement::Enforcement;
 use crate::reload::{Reloadable, Renew, read};
@@ -137,7 +135,7 @@ impl ClientTls {
     /// Reads the files.
     pub fn open(mode: Enforcement, files: ClientTlsFiles) -> Result<Self, String> {
         let contents = files.read()?;
-        warn_of_open_key(&files.key);
+        crate::files::close_secret(&files.key);
         let material = files.material(&contents)?;
         if let Some(complaint) = material.complaint(&files) {
             tracing::error!("{complaint}");

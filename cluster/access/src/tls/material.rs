@@ -4,8 +4,6 @@
 //! all the same, with a complaint: a node that refused to start over it would serve nobody, not even
 //! clients, and others refuse it anyway.
 
-use std::fs;
-use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -241,19 +239,6 @@ pub fn wrong_key(cert: &Path, key: &Path, error: &rustls::Error) -> String {
         }
         error => format!("{}: {}", key.display(), explain(error)),
     }
-}
-
-/// Says so when everybody on this machine may read a key. A group may: Kubernetes mounts them so.
-pub(super) fn warn_of_open_key(path: &Path) -> bool {
-    let mode = fs::metadata(path).map_or(0, |found| found.permissions().mode());
-    let is_open = mode & 0o004 != 0;
-    if is_open {
-        tracing::warn!(
-            "{} is readable by every user of this machine",
-            path.display()
-        );
-    }
-    is_open
 }
 
 /// The certificates that a file holds.

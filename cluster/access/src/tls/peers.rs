@@ -19,7 +19,7 @@ use tokio_rustls::TlsConnector;
 
 use super::clock::{self, Clock};
 use super::explain::{explain, of, speaks_no_tls};
-use super::material::{Contents, Files, Material, warn_of_open_key};
+use super::material::{Contents, Files, Material};
 use super::names::Names;
 use super::revalidation::{Connection, Pace, Shown};
 use crate::enforcement::Enforcement;
@@ -131,7 +131,7 @@ impl PeerTls {
     ) -> Result<Self, String> {
         let names = Names::new(cluster);
         let contents = files.read()?;
-        warn_of_open_key(&files.key);
+        crate::files::close_secret(&files.key);
         let material = files.material(&contents, &names, node, &clock)?;
         let listed = peers.iter().filter_map(|(name, url)| {
             let uri: Uri = url.parse().ok()?;

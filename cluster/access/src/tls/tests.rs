@@ -12,7 +12,7 @@ use tokio::net::TcpListener;
 
 use super::PeerTls;
 use super::issue::Authority;
-use super::material::{Files, warn_of_open_key};
+use super::material::Files;
 use super::revalidation::Connection;
 use crate::enforcement::Enforcement;
 use crate::reload::Renew;
@@ -181,13 +181,14 @@ fn new_files_are_taken_as_a_new_generation_of_connections() {
 }
 
 #[test]
-fn a_key_that_everybody_can_read_is_told_and_one_for_a_group_is_not() {
+fn a_key_that_everybody_can_read_is_closed_and_one_for_a_group_is_not() {
     let dir = TempDir::new().unwrap();
     let key = dir.path().join("tls.key");
     std::fs::write(&key, "").unwrap();
-    for (mode, told) in [(0o400, false), (0o640, false), (0o644, true)] {
+    for (mode, closed) in [(0o400, 0o400), (0o640, 0o640), (0o644, 0o640)] {
         std::fs::set_permissions(&key, Permissions::from_mode(mode)).unwrap();
-        assert_eq!(warn_of_open_key(&key), told, "{mode:o}");
+        crate::files::close_secret(&key);
+        assert_eq!(key.metadata().unwrap().permissions().mode() & 0o777, closed);
     }
 }
 

@@ -6,6 +6,7 @@ use tidegate_mysql_wire::literals::Rules;
 use tidegate_mysql_wire::tokens::Tokens;
 
 use super::layout::{Object, quoted};
+use super::report::Warning;
 use super::server::Server;
 use super::wording::{collation, column_type, inside, joined, words};
 use crate::Failure;
@@ -13,6 +14,9 @@ use crate::Failure;
 /// A longer value is shown from just before its first difference.
 const SHOWN_CHARS: usize = 160;
 const CHARS_BEFORE: usize = 30;
+
+/// Facts that begin like this are expressions. A server may have rewritten one without changing its meaning.
+const WORDED: [&str; 2] = ["body of ", "check ("];
 
 /// These modes change no result.
 const IDLE_MODES: [&str; 3] = [
@@ -40,22 +44,26 @@ impl Facts {
     }
 
     /// Returns a sentence for each difference. The comparison of rows names the columns that only one side has.
-    pub fn differences(&self, copy: &Self) -> Vec<String> {
+    pub fn differences(&self, copy: &Self) -> Vec<Warning> {
         let mut all = Vec::new();
+        let mut note = |what: &str, text: String| {
+            let is_doubt = WORDED.iter().any(|it| what.starts_with(it));
+            all.push(Warning { text, is_doubt });
+        };
         for (what, ours) in &self.0 {
             match (ours, copy.0.get(what)) {
-                (None, None) => all.push(format!("The copy lacks the {what}.")),
+                (None, None) => note(what, format!("The copy lacks the {what}.")),
                 (Some(ours), Some(Some(theirs))) if ours != theirs => {
-                    all.push(differing(what, ours, theirs))
+                    note(what, differing(what, ours, theirs))
                 }
                 _ => {}
             }
         }
-        let extra = copy
-            .0
-            .iter()
-            .filter(|(what, value)| value.is_none() && !self.0.contains_key(*what));
-        all.extend(extra.map(|(what, _)| format!("Only the copy has the {what}.")));
+        for (what, value) in &copy.0 {
+            if value.is_none() && !self.0.contains_key(what) {
+                note(what, format!("Only the copy has the {what}."));
+            }
+        }
         all
     }
 }
@@ -100,14 +108,17 @@ impl Settings {
         Ok(Self { facts, zone, times })
     }
 
-    pub fn differences(&self, copy: &Self) -> Vec<String> {
+    pub fn differences(&self, copy: &Self) -> Vec<Warning> {
         let mut all = self.facts.differences(&copy.facts);
         if self.times != copy.times {
             let [ours, theirs] = [self, copy].map(|it| {
                 let time = it.times.split(' ').nth(1).unwrap_or_default();
                 format!("{}, where noon UTC in January is {time}", it.zone)
             });
-            all.push(differing("default time_zone", &ours, &theirs));
+            all.push(Warning {
+                text: differing("default time_zone", &ours, &theirs),
+                is_doubt: false,
+            });
         }
         all
     }

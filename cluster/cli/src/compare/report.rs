@@ -23,7 +23,7 @@ pub(super) struct Report {
     pub tables: Vec<TableReport>,
     pub missing: Vec<Object>,
     pub extra: Vec<Object>,
-    pub warnings: Vec<String>,
+    pub warnings: Vec<Warning>,
 }
 
 #[derive(Serialize)]
@@ -57,6 +57,7 @@ impl Report {
             warnings,
             ..
         } = self;
+        let warnings = Vec::from_iter(warnings.iter().map(|it| it.text.clone()));
         let [compared, not_compared] = self.scope();
         match output {
             Output::Json => println!(
@@ -197,6 +198,22 @@ impl TableReport {
         match row.columns.is_empty() {
             true => line,
             false => format!("{line}: {}", row.columns.join(", ")),
+        }
+    }
+}
+
+/// This concerns something other than rows.
+pub(super) struct Warning {
+    pub text: String,
+    /// The comparison cannot tell whether the two differ.
+    pub is_doubt: bool,
+}
+
+impl Warning {
+    pub fn doubt(text: String) -> Self {
+        Self {
+            text,
+            is_doubt: true,
         }
     }
 }

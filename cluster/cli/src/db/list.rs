@@ -74,7 +74,10 @@ pub(super) async fn run(args: ListArgs, output: Output) -> Result<Exit, Failure>
     if !list.current && silent.is_empty() {
         eprintln!("warning: the primary did not confirm this list, so it may be out of date");
     }
-    Ok(Exit::Success)
+    Ok(match list.current && silent.is_empty() {
+        true => Exit::Success,
+        false => Exit::Inconclusive,
+    })
 }
 
 /// The live databases with the highest load. None on the health listener, which tells no names.

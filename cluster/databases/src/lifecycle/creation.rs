@@ -79,7 +79,8 @@ impl Lifecycle {
         account: Option<Account>,
     ) -> Result<Done> {
         let _name = self.reservations.reserve(term, &name).await?;
-        let turns = match self.host.view().accounts.contains_key(&name) {
+        let has_account = self.host.view().accounts.contains_key(&name);
+        let turns = match has_account || self.may_have_jwts(&name) {
             true => &self.reuses,
             false => &self.creations,
         };
@@ -106,6 +107,14 @@ impl Lifecycle {
             message: format!("database `{}` was created", row.name),
             database: Some(row),
         })
+    }
+
+    /// Returns whether a former owner of the name may still hold a JWT, which would open the next database too.
+    fn may_have_jwts(&self, name: &Name) -> bool {
+        let sources = self.host.parts().config.auth.sources.as_ref();
+        let had_clients = |row: &Row| row.created_ms.is_some();
+        sources.is_some_and(|it| it.keys.is_some())
+            && self.host.view().rows_named(name).any(had_clients)
     }
 
     /// `build` leaves a closed database without a cluster id in the directory that it is given. That becomes live once the
@@ -167,6 +176,7 @@ impl Lifecycle {
             origin.map_or_else(Id::random, Id::descendant)?,
             self.host.parts().config.databases.max,
         );
+        let ends_jwts = !keeps_owner && origin.is_none() && self.may_have_jwts(&name);
         let _building = Building::begin(&self.local, id)?;
         let sync = last_named(&self.host.view(), &name).and_then(|row| row.sync);
         let row = Row {
@@ -200,7 +210,12 @@ impl Lifecycle {
                     "{DROPPED_MAX} dropped databases are kept: wait until some expire, or lower databases.keep_dropped"
                 )));
             }
-            Ok(vec![listed.into()])
+            let revocation = ends_jwts.then(|| {
+                let mut account = view.accounts.get(&listed.name).cloned().unwrap_or_default();
+                account.revoke_jwts();
+                Entry::Account(listed.name.clone(), account)
+            });
+            Ok(std::iter::once(listed.into()).chain(revocation).collect())
         };
         self.catalog.enter_grouped(term, list).await?;
         // Nodes may still believe the former owner's tokens. The time of the drop is of no use, as clocks differ.

@@ -113,9 +113,7 @@ fn apply(mut account: Account, order: TokenOrder, seal: Seal) -> Result<Account>
         TokenOrder::Create(key) => add(&mut account, key, seal)?,
         TokenOrder::Revoke(label) => account.tokens.retain(|it| it.key.label != label),
         TokenOrder::RevokeAll => account.tokens.clear(),
-        TokenOrder::RevokeJwts => {
-            account.jwt_not_before = account.jwt_not_before.max(Some(clock::now_ms() / 1000 + 1));
-        }
+        TokenOrder::RevokeJwts => account.revoke_jwts(),
         TokenOrder::Confirm => account.reseal(|_| Some(seal)),
     }
     Ok(account)

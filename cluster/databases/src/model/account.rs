@@ -3,6 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use tidegate_access::auth::tenants::Key;
+use tidegate_engine::clock;
 
 use super::term::Term;
 
@@ -58,6 +59,11 @@ impl Account {
                 && it.key.label == key.label
                 && it.key.role == key.role
         })
+    }
+
+    /// Refuses the JWTs that were issued until now.
+    pub(crate) fn revoke_jwts(&mut self) {
+        self.jwt_not_before = self.jwt_not_before.max(Some(clock::now_ms() / 1000 + 1));
     }
 
     /// Takes the stricter suspension and the later revocation of JWTs.

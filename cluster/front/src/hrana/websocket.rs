@@ -83,11 +83,6 @@ const NO_ROOM: Ending = (
 #[derive(Clone)]
 pub struct Lookup(Arc<dyn Fn() -> BoxFuture<'static, Found> + Send + Sync>);
 
-/// In a request's extensions: it names a database, and gets `default` only for as long as there are no others.
-/// The lookup fails once there may be.
-#[derive(Clone)]
-pub struct NameIgnored(pub Lookup);
-
 type Found = Result<Arc<Frontend>, WireError>;
 
 /// The code and reason of a Close frame.
@@ -98,7 +93,6 @@ type Close = (u16, String);
 struct Outset {
     whereabouts: Option<Arc<dyn Whereabouts>>,
     lookup: Option<Lookup>,
-    ignored: Option<NameIgnored>,
 }
 
 impl Lookup {
@@ -132,7 +126,6 @@ pub async fn or_greeting(
     let outset = Outset {
         whereabouts: parts.extensions.remove(),
         lookup: parts.extensions.remove(),
-        ignored: parts.extensions.remove(),
     };
     tokio::spawn(async move {
         let _place = place;
@@ -251,9 +244,6 @@ impl Connection {
                     if poll_immediate(&mut departure).await.is_some() {
                         ending = Some(DEPARTED);
                         continue;
-                    }
-                    if let Some(NameIgnored(Lookup(find))) = &outset.ignored && find().await.is_err() {
-                        break (GOING_AWAY, "named databases were enabled: connect again".into());
                     }
                     tidegate_replica::rounds::enter(message.len()).await;
                     let handled = match &message {

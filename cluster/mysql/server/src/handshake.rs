@@ -210,6 +210,7 @@ impl Proof<'_> {
                 Unknown::Wrong | Unknown::Ended(_) => {
                     "the token is unknown, has expired or was revoked"
                 }
+                Unknown::Unmet(claim) => claim,
             };
             let using = if proof.is_empty() { "NO" } else { "YES" };
             let user = &login.user;

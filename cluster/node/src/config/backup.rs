@@ -56,30 +56,30 @@ pub fn directory(to: &str) -> &str {
         .unwrap_or(to)
 }
 
-/// Warnings about variables that AWS's tools would obey, but that have no effect here.
-pub fn ignored_variables(to: &str, access: &Access) -> Vec<String> {
-    if !to.starts_with(BUCKET) {
-        return Vec::new();
-    }
-    let value = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
-    let mut warnings = Vec::new();
-    if value("AWS_PROFILE").is_some_and(|profile| profile != "default") {
-        warnings.push(
-            "AWS_PROFILE is ignored: only the [default] profile of backup.credentials_file is read"
-                .to_owned(),
-        );
-    }
-    for name in ["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"] {
-        if access.endpoint.is_none() && value(name).is_some() {
-            warnings.push(format!(
-                "{name} is ignored, so requests go to AWS: set backup.endpoint or TIDEGATE_BACKUP_ENDPOINT"
-            ));
-        }
-    }
-    warnings
+fn variable(name: &str) -> Option<String> {
+    std::env::var(name).ok().filter(|value| !value.is_empty())
 }
 
-/// A warning when `to` names a local folder, but a bucket seems to be meant.
+/// Returns a warning if AWS's tools would use another profile.
+pub fn ignored_profile(to: &str) -> Option<&'static str> {
+    (to.starts_with(BUCKET) && variable("AWS_PROFILE")? != "default").then_some(
+        "AWS_PROFILE is ignored: only the [default] profile of backup.credentials_file is read",
+    )
+}
+
+/// Returns an error if AWS's tools would use another store, while backups would go to AWS.
+pub fn diverting_variable(to: &str, access: &Access) -> Option<String> {
+    let mut names = ["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"].into_iter();
+    let name = names.find(|it| variable(it).is_some())?;
+    (to.starts_with(BUCKET) && access.endpoint.is_none()).then(|| {
+        format!(
+            "{name} is not read, so requests would go to AWS: set backup.endpoint or TIDEGATE_BACKUP_ENDPOINT, or unset \
+             that variable"
+        )
+    })
+}
+
+/// Returns an error when `to` names a local folder, but a bucket seems to be meant.
 pub fn doubt(to: &str, access: &Access) -> Option<String> {
     let why = match &access.endpoint {
         _ if to.starts_with(BUCKET) => return None,

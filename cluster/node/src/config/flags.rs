@@ -4,12 +4,11 @@ use std::path::PathBuf;
 
 use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
-use tidegate_access::enforcement::Enforcement;
 
 use super::keys::{KEYS, Kind};
 use super::low::{Low, Origin};
-use super::{Config, Problems};
-use crate::config::backup::{doubt, ignored_variables};
+use super::{Config, Problem, Problems};
+use crate::config::backup::{diverting_variable, ignored_profile};
 
 /// Everything the command line says about the configuration.
 #[derive(Debug, Clone, Default)]
@@ -28,41 +27,18 @@ impl ConfigFlags {
             Some(path) => Low::from_file(path)?,
             None => Low::default(),
         };
-        let (variables, unknown) = Low::from_variables(std::env::vars());
+        let variables = Low::from_variables(std::env::vars())?;
         let low = file.overridden_by(variables).overridden_by(self.low);
         let config = Config::resolve(&low)?;
-        let mut warnings: Vec<String> = unknown
-            .into_iter()
-            .map(|name| format!("unknown variable {name}"))
-            .collect();
-        if config.auth.sources.is_none() && std::env::var_os("TIDEGATE_TOKEN_FILE").is_some() {
-            warnings.push(
-                "TIDEGATE_TOKEN_FILE is for client commands, and this node does not require tokens: to enable \
-                 authentication, set TIDEGATE_TOKENS_FILE"
-                    .to_owned(),
-            );
-        }
-        warnings.extend(token_file_warning(&config));
+        let mut warnings = Vec::new();
         if let Some(backup) = &config.backup {
-            warnings.extend(doubt(&backup.to, &backup.access));
-            warnings.extend(ignored_variables(&backup.to, &backup.access));
+            if let Some(why) = diverting_variable(&backup.to, &backup.access) {
+                return Err(Problems(vec![Problem::new("backup.endpoint", why)]));
+            }
+            warnings.extend(ignored_profile(&backup.to).map(str::to_owned));
         }
         Ok((config, warnings))
     }
-}
-
-/// Without TLS a MySQL client proves only that it knows the hash of its token, which the file holds.
-fn token_file_warning(config: &Config) -> Option<String> {
-    let file = config.auth.sources.as_ref()?.tokens.as_ref()?.display();
-    let address = config.mysql.address?;
-    let tls = config.tls.clients.as_ref();
-    let requires_tls = tls.is_some_and(|tls| tls.mode == Enforcement::Require);
-    (!requires_tls).then(|| {
-        format!(
-            "the MySQL listener on {address} accepts logins without TLS, so any user who can read {file} can log in \
-             with every token in it: restrict that file to the node's user (chmod 600), or require TLS for clients"
-        )
-    })
 }
 
 impl FromArgMatches for ConfigFlags {

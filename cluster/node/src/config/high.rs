@@ -483,7 +483,10 @@ fn backup(read: &mut Reader<'_>) -> Option<BackupConfig> {
         read.problem("backup.uploader", "must be the name of a node");
     }
     let to = optional(read.text("backup.to"))?;
-    if let Err(why) = backup::check(&to, &access) {
+    if let Some(why) = backup::check(&to, &access)
+        .err()
+        .or_else(|| backup::doubt(&to, &access))
+    {
         read.problem("backup.to", why);
     }
     Some(BackupConfig {

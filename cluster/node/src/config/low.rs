@@ -72,22 +72,26 @@ impl Low {
         }
     }
 
-    /// Reads variables. Gives back the names that start with `TIDEGATE_` but are no key, each
-    /// with the nearest one.
-    pub fn from_variables(vars: impl Iterator<Item = (String, String)>) -> (Self, Vec<String>) {
+    /// Reads variables. A name that starts with `TIDEGATE_` but is no key is a problem, as it would be in a file.
+    pub fn from_variables(vars: impl Iterator<Item = (String, String)>) -> Result<Self, Problems> {
         let mut low = Self::default();
-        let mut unknown = Vec::new();
+        let mut problems = Vec::new();
         for (name, value) in vars.filter(|(name, _)| name.starts_with("TIDEGATE_")) {
             match KEYS.iter().find(|key| key.variable() == name) {
                 Some(key) => low.set(key, split(key, &value), Origin::Variable(name)),
                 None if is_foreign(&name) => {}
-                None => unknown.push(format!(
-                    "{name} (the nearest is {})",
-                    nearest(&name, KEYS.iter().map(Key::variable))
-                )),
+                None => {
+                    let near = nearest(&name, KEYS.iter().map(Key::variable));
+                    let why = format!("unknown variable; the nearest known one is {near}");
+                    problems.push(Problem::new(name, why));
+                }
             }
         }
-        (low, unknown)
+        if problems.is_empty() {
+            Ok(low)
+        } else {
+            Err(Problems(problems))
+        }
     }
 
     /// Sets a value.
@@ -169,22 +173,29 @@ fn split(key: &Key, value: &str) -> Vec<String> {
 
 /// Variables of our name that others set or that are no configuration.
 fn is_foreign(name: &str) -> bool {
-    /// Of commands.
-    const OURS: [&str; 6] = [
+    /// Commands, the manual's examples and the build read these.
+    const OURS: [&str; 12] = [
         "TIDEGATE_CONFIG",
         "TIDEGATE_URL",
         "TIDEGATE_CA_FILE",
         "TIDEGATE_CERT_FILE",
         "TIDEGATE_KEY_FILE",
+        "TIDEGATE_TOKEN",
         "TIDEGATE_TOKEN_FILE",
+        "TIDEGATE_CHECK_STRICT",
+        "TIDEGATE_CHECK_PENDING",
+        "TIDEGATE_SOURCE_PASSWORD",
+        "TIDEGATE_COPY_PASSWORD",
+        "TIDEGATE_COMMIT",
     ];
     /// The tests set these variables, and the nodes that they start inherit them.
     const OF_TESTS: [&str; 3] = ["TIDEGATE_BIN", "TIDEGATE_SEED", "TIDEGATE_SIZE"];
+    // Kubernetes adds these for each Service whose name begins with ours.
+    let is_of_service = name.contains("_SERVICE_") || name.contains("_PORT");
     OURS.contains(&name)
         || OF_TESTS.contains(&name)
-        || ["TIDEGATE_TEST_", "TIDEGATE_SERVICE_", "TIDEGATE_PORT"]
-            .iter()
-            .any(|prefix| name.starts_with(prefix))
+        || name.starts_with("TIDEGATE_TEST_")
+        || is_of_service
 }
 
 fn toml_texts(kind: Kind, value: &toml::Value) -> Option<Vec<String>> {
@@ -264,8 +275,7 @@ mod tests {
         let file = toml("[node]\nid = \"file\"\n[cluster]\nack = 1\nname = \"c\"").expect("fine");
         let vars = [("TIDEGATE_NODE_ID", "var"), ("TIDEGATE_ACK", "2")];
         let vars = vars.map(|(k, v)| (k.to_owned(), v.to_owned()));
-        let (vars, unknown) = Low::from_variables(vars.into_iter());
-        assert!(unknown.is_empty());
+        let vars = Low::from_variables(vars.into_iter()).expect("known variables");
         let mut flags = Low::default();
         let key = Key::find("node.id").expect("known");
         flags.set(key, vec!["flag".into()], Origin::Flag("node-id".into()));
@@ -277,18 +287,18 @@ mod tests {
     }
 
     #[test]
-    fn unknown_variables_are_told_but_those_of_kubernetes_and_of_commands_are_not() {
+    fn unknown_variables_are_refused_but_those_of_kubernetes_and_of_commands_are_not() {
         let vars = [
             "TIDEGATE_PORT",
             "TIDEGATE_SERVICE_HOST",
+            "TIDEGATE_SHOP_PRIMARY_SERVICE_PORT_CLIENT",
+            "TIDEGATE_SHOP_PORT_8080_TCP_ADDR",
             "TIDEGATE_CERT_FILE",
             "TIDEGATE_NODE_IDD",
         ];
         let vars = vars.map(|name| (name.to_owned(), "x".to_owned()));
-        let (_, unknown) = Low::from_variables(vars.into_iter());
-        assert_eq!(
-            unknown,
-            ["TIDEGATE_NODE_IDD (the nearest is TIDEGATE_NODE_ID)"]
-        );
+        let Problems(unknown) = Low::from_variables(vars.into_iter()).expect_err("one is unknown");
+        let why = "unknown variable; the nearest known one is TIDEGATE_NODE_ID";
+        assert_eq!(unknown, [Problem::new("TIDEGATE_NODE_IDD", why)]);
     }
 }

@@ -694,7 +694,7 @@ pub const KEYS: &[Key] = &[
         "databases.protect_migrations",
         "databases-protect-migrations",
         Kind::Flag,
-        "false",
+        "true",
         "A write to `tidegate_migrations` needs the role `schema`, so that a customer's `write` token cannot make a \
          migration run again.",
     ),
@@ -709,7 +709,7 @@ pub const KEYS: &[Key] = &[
         "databases.restrict_jwts",
         "databases-restrict-jwts",
         Kind::Flag,
-        "false",
+        "true",
         "Forbids JWTs to create, fork and drop databases.",
     ),
     cluster(
