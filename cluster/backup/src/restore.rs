@@ -44,6 +44,8 @@ pub struct Proven {
     pub at: Point,
     /// What was found there.
     pub holds: Holds,
+    /// Whether the archive has a record that these rows may not be the cluster's. A warning gives the cause.
+    pub is_doubted: bool,
 }
 
 /// A backup that arrives from a running node, on its way into a plain SQLite file.
@@ -176,15 +178,17 @@ fn by_any_way<T>(
     let folder = attempt.folder;
     // A single backup can be restored without the right to list.
     let notes = notes::of_history(folder).unwrap_or_default();
-    warnings.extend(rivals::warning(&notes, plan.end()));
-    warnings.extend(edits::warning(&notes, &plan.base.base));
     let mut go = |way: &Plan| {
-        let done = attempt.run_or_rebuild(way, &finish, warnings)?;
-        let doubt = renewal::doubt(folder, &way.base.base);
-        warnings.extend(
-            doubt.map(|why| format!("{why}: the restored rows may differ from the cluster's")),
-        );
-        Ok(done)
+        let (made, mut proven) = attempt.run_or_rebuild(way, &finish, warnings)?;
+        let doubts = [
+            rivals::warning(&notes, plan.end()),
+            edits::warning(&notes, &plan.base.base),
+            renewal::doubt(folder, &way.base.base)
+                .map(|why| format!("{why}: the restored rows may differ from the cluster's")),
+        ];
+        proven.is_doubted = doubts.iter().any(Option::is_some);
+        warnings.extend(doubts.into_iter().flatten());
+        Ok((made, proven))
     };
     let error = match go(plan) {
         Err(error @ (Error::Damaged(_) | Error::WrongKey(_))) => error,

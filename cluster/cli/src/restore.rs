@@ -175,7 +175,7 @@ pub async fn run(args: RestoreArgs, output: Output) -> Result<Exit, Failure> {
         tables.as_deref(),
         output,
     );
-    Ok(match is_proven && reaches_target {
+    Ok(match is_proven && reaches_target && !proven.is_doubted {
         true => Exit::Success,
         false => Exit::Inconclusive,
     })

@@ -241,8 +241,11 @@ async fn a_static_pair_that_went_back_an_epoch_raises_the_alarm_and_takes_its_ar
         key[0],
         key[1],
     ];
-    let (_, said) = tidegate(&words, LIMIT).await?;
-    ensure!(said.contains("warning: archive_ahead"), "{said}");
+    let (code, said) = tidegate(&words, LIMIT).await?;
+    ensure!(
+        code == 2 && said.contains("warning: archive_ahead"),
+        "{said}"
+    );
 
     let discarded = take_back(&nodes[0]).await?;
     wait_green(&mut nodes).await?;

@@ -169,6 +169,7 @@ impl<'a> Attempt<'a> {
         let mut proven = Proven {
             at: Point::of(&plan.base),
             holds: base.holds.clone(),
+            is_doubted: false,
         };
         let mut stages = plan.stages.iter();
         let apply = |stored: Result<Stored, Error>| {

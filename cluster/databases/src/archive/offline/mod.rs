@@ -429,7 +429,7 @@ impl Planned {
         staged.install().map_err(Error::failed)?;
         Ok(Restored {
             id,
-            is_proven,
+            is_proven: is_proven && !proven.is_doubted,
             told,
         })
     }
