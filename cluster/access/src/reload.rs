@@ -107,7 +107,7 @@ pub fn read(path: &Path) -> Result<Vec<u8>, String> {
 }
 
 /// Reads such a file of text.
-pub(crate) fn read_text(path: &Path) -> Result<String, String> {
+pub fn read_text(path: &Path) -> Result<String, String> {
     text::read(read_bytes(path)?.as_slice()).map_err(|error| format!("{}: {error}", path.display()))
 }
 

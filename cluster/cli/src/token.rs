@@ -185,14 +185,11 @@ impl List {
     fn write(&self, text: &str) -> Result<(), Failure> {
         tokens::check_size(text)
             .map_err(|why| self.failed(&format!("nothing was changed; {why}")))?;
-        let before = fs::metadata(&self.file).ok();
-        files::replace(&self.file, text, 0o600).map_err(|error| self.failed(&error))?;
-        if before.is_some_and(|before| before.nlink() > 1) {
-            let file = self.file.display();
-            eprintln!(
-                "warning: {file} had other hard links, which keep the old tokens; make them symbolic links"
-            );
+        if fs::metadata(&self.file).is_ok_and(|it| it.nlink() > 1) {
+            let why = "nothing was changed, because its other hard links would keep the old tokens: make them symbolic links";
+            return Err(self.failed(&why));
         }
+        files::replace(&self.file, text, 0o600).map_err(|error| self.failed(&error))?;
         Ok(())
     }
 

@@ -68,7 +68,7 @@ fn is_of_dump(statement: &Stmt) -> bool {
     };
     match statement {
         Stmt::CreateTable { body, .. } => !matches!(body, CreateTableBody::AsSelect(_)),
-        Stmt::CreateIndex { .. } => true,
+        Stmt::CreateIndex { .. } | Stmt::DropTable { .. } => true,
         Stmt::Delete { tbl_name, .. } => {
             names::is_reserved(tbl_name.name.as_str()) && !has_subquery()
         }

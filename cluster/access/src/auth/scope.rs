@@ -121,6 +121,11 @@ impl Scope {
         Some(self)
     }
 
+    /// Returns whether it has this very name, and not only a pattern that covers it.
+    pub fn lists(&self, name: &str) -> bool {
+        (self.grants().iter()).any(|it| !it.is_prefix && it.name == name)
+    }
+
     /// True if the database may at least be read.
     pub fn allows(&self, name: &str) -> bool {
         self.role_in(name, Role::Read).is_some()

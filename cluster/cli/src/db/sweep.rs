@@ -90,7 +90,8 @@ impl<T> Report<T> {
     }
 
     pub fn exit(&self) -> Exit {
-        if self.has_definite_failure {
+        // A pattern may be waiting for its first database, but a name that is missing is a mistake.
+        if self.has_definite_failure || self.unmatched.iter().any(|it| !it.contains('*')) {
             Exit::Failure
         } else if self.is_complete && self.failed.is_empty() {
             Exit::Success

@@ -4,6 +4,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use tidegate_access::auth::tokens;
+use tidegate_access::reload::read_text;
 use tidegate_engine::clock;
 use tidegate_engine::progress::{Progress, Step};
 use tidegate_node::blocking::blocking;
@@ -112,9 +114,31 @@ impl Lifecycle {
     /// Returns whether a former owner of the name may still hold a JWT, which would open the next database too.
     fn may_have_jwts(&self, name: &Name) -> bool {
         let sources = self.host.parts().config.auth.sources.as_ref();
-        let had_clients = |row: &Row| row.created_ms.is_some();
-        sources.is_some_and(|it| it.keys.is_some())
-            && self.host.view().rows_named(name).any(had_clients)
+        sources.is_some_and(|it| it.keys.is_some()) && self.had_owner(name)
+    }
+
+    fn had_owner(&self, name: &Name) -> bool {
+        let view = self.host.view();
+        view.rows_named(name).any(|row| row.created_ms.is_some())
+    }
+
+    /// Fails if a former owner of the name has a token in the tokens file. Only the operator can revoke that.
+    async fn check_file_tokens(&self, name: &Name) -> Result<()> {
+        let sources = self.host.parts().config.auth.sources.as_ref();
+        let file = sources.and_then(|it| it.tokens.clone());
+        let Some(file) = file.filter(|_| self.had_owner(name)) else {
+            return Ok(());
+        };
+        let read = move || Ok(read_text(&file).and_then(|text| tokens::parse_scoped(&text)));
+        let entries = blocking(read).await?.map_err(refused)?;
+        match entries.iter().find(|it| it.1.lists(name.as_str())) {
+            Some((entry, _)) => Err(refused(format!(
+                "another customer had the name `{name}`, and the token `{}` of the tokens file still names it: run \
+                 `tidegate token revoke` first, or choose another name",
+                entry.name
+            ))),
+            None => Ok(()),
+        }
     }
 
     /// `build` leaves a closed database without a cluster id in the directory that it is given. That becomes live once the
@@ -169,6 +193,10 @@ impl Lifecycle {
             return Err(exists(&name));
         }
         check_limit(size_limit)?;
+        // Only a sign-up brings an account.
+        if account.is_some() {
+            self.check_file_tokens(&name).await?;
+        }
         let keeps_owner =
             replaces.is_some_and(|old| origin.is_none_or(|it| it.shares_lineage(old)));
         let changes_owner = replaces.is_some() && !keeps_owner;

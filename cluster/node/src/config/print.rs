@@ -63,8 +63,8 @@ const HEAD: &str = "\
 
 Keys are set in a TOML file (`tidegate serve --config FILE`), by `TIDEGATE_…` variables, which override
 the file, and by flags, which override both. Every key has a default, so a first try needs no file. An
-unknown key is an error that names the nearest known one; an unknown `TIDEGATE_` variable is only a
-warning, because Kubernetes sets some of its own. The file is UTF-8, or UTF-16 with a byte order mark.
+unknown key is an error that names the nearest known one; so is an unknown `TIDEGATE_` variable, except those
+of commands, and those with `_SERVICE_` or `_PORT`, which Kubernetes sets. The file is UTF-8, or UTF-16 with a byte order mark.
 
 | Value | Examples | Notes |
 |---|---|---|
@@ -76,8 +76,8 @@ machine. Each derived value is logged with its origin; a value that you set is a
 
 A node starts even if a setting marked *Must agree on all nodes* differs; `tidegate doctor` and an alert report it.
 
-`tidegate config check FILE` validates a file, and warns about certificate, key and token files
-that it cannot open. `tidegate config default` prints a complete file.
+`tidegate config check FILE` validates a file, and fails if this user cannot use its certificates, keys, tokens file or
+addresses; `--strict=false` checks a file for another machine. `tidegate config default` prints a complete file.
 ";
 
 fn sections() -> Vec<(&'static str, Vec<&'static Key>)> {
