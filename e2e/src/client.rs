@@ -204,6 +204,15 @@ impl Client {
         Ok((status, response.text().await?))
     }
 
+    /// Returns the stored names of the temporary tables of MySQL connections. Only a copy of the whole file shows them.
+    pub async fn mysql_temporary_tables(&self) -> Result<Vec<String>> {
+        let (status, copy) = self.get("/admin/v1/copy").await?;
+        anyhow::ensure!(status == 200, "{copy}");
+        let texts = copy.lines().next().unwrap_or_default().split('"');
+        let names = texts.filter(|it| it.starts_with("mysql_temporary_"));
+        Ok(names.map(str::to_owned).collect())
+    }
+
     /// Posts JSON to the client listener: status and body.
     pub async fn post(&self, path: &str, body: &Value) -> Result<(u16, Value)> {
         let (status, body, _) = self.post_to(&format!("{}{path}", self.url()), body).await?;

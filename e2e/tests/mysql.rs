@@ -109,15 +109,13 @@ impl Server {
 
     /// The stored names of temporary tables, as soon as there are so many.
     async fn wait_for_temporary(&self, count: usize) -> Result<Vec<String>> {
-        let sql = "SELECT name FROM sqlite_schema WHERE name LIKE 'mysql_temporary%'";
         let wait = Wait::new(format!("{count} temporary tables"));
         loop {
-            let rows = self.node.client().execute(sql, &[]).await.rows()?;
-            if rows.len() == count {
-                let names = rows.iter().filter_map(|row| row[0]["value"].as_str());
-                return Ok(names.map(str::to_owned).collect());
+            let names = self.node.client().mysql_temporary_tables().await?;
+            if names.len() == count {
+                return Ok(names);
             }
-            wait.pause().await.with_context(|| format!("{rows:?}"))?;
+            wait.pause().await.with_context(|| format!("{names:?}"))?;
         }
     }
 
@@ -244,6 +242,56 @@ async fn a_temporary_table_goes_with_its_connection_and_after_a_crash() -> Resul
     server.node.spawn()?;
     server.node.wait_ready(READY_LIMIT).await?;
     server.wait_for_temporary(0).await?;
+    server.node.stop_in_order()
+}
+
+#[tokio::test]
+async fn another_client_can_neither_find_nor_read_a_temporary_table() -> Result<()> {
+    let mut server = Server::start(&[]).await?;
+    let mut owner = server.login().await?;
+    owner.run("CREATE TABLE lasting (a INT)").await?;
+    let create = "CREATE TEMPORARY TABLE own (id INT AUTO_INCREMENT PRIMARY KEY, a INT, KEY (a))";
+    owner.run(create).await?;
+    owner.run("INSERT INTO own (a) VALUES (1)").await?;
+    let (name, other) = (
+        server.wait_for_temporary(1).await?.remove(0),
+        server.node.client(),
+    );
+    for listing in [
+        "sqlite_schema",
+        "pragma_table_list",
+        "mysql_schema",
+        "main.MYSQL_SCHEMA AS a JOIN mysql_schema b",
+    ] {
+        let rows = other
+            .execute(&format!("SELECT * FROM {listing}"), &[])
+            .await
+            .rows()?;
+        let rows = format!("{rows:?}");
+        ensure!(
+            rows.contains("lasting") && !rows.contains("mysql_temporary"),
+            "{rows}"
+        );
+    }
+    for sql in [
+        "SELECT * FROM {}",
+        "SELECT * FROM '{}'",
+        "DELETE FROM {} RETURNING a",
+        "INSERT INTO lasting VALUES ((SELECT a FROM {}))",
+        "CREATE VIEW v AS SELECT * FROM {}",
+        "ALTER TABLE {} RENAME TO mine",
+    ] {
+        let answer = other.execute(&sql.replace("{}", &name), &[]).await.rows();
+        ensure!(
+            answer.is_err_and(|it| it.to_string().contains("no such table")),
+            "{sql}"
+        );
+    }
+    let mut second = server.login().await?;
+    for table in [name.as_str(), "own", "sqlite_schema", "mysql_schema"] {
+        ensure!(error(&second.ask(&format!("SELECT * FROM {table}")).await?)? == 1146);
+    }
+    owner.run("UPDATE own SET a = 2").await?;
     server.node.stop_in_order()
 }
 

@@ -10,7 +10,7 @@ Key = int | str
 Row = dict[str, Any]
 State = dict[tuple[str, Key], Row]
 OBJECTS = """SELECT type, name, tbl_name FROM sqlite_schema WHERE name NOT LIKE 'sqlite%'
-    AND name NOT IN ('__drizzle_migrations', 'turso_sync_last_change_id') ORDER BY name"""
+    AND name NOT IN ('__drizzle_migrations', 'turso_sync_last_change_id', 'tidegate_dropped_changes') ORDER BY name"""
 
 
 class Fault(AssertionError):

@@ -8,7 +8,8 @@ from contextlib import closing
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
-TABLES = "SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT LIKE '%migrations' AND name NOT LIKE 'sqlite%'"
+TABLES = """SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT LIKE '%migrations' AND name NOT LIKE 'sqlite%'
+    AND name NOT LIKE '%yoyo%'"""
 
 Tables = dict[str, list[str]]
 
@@ -22,8 +23,10 @@ def apply(tool: str, folder: Path, file: Path) -> None:
         settings = {"dialect": "sqlite", "out": str(folder), "dbCredentials": {"url": f"file:{file}"}}
         config.write_text(json.dumps(settings))
         command = ["node_modules/.bin/drizzle-kit", "migrate", f"--config={config}"]
+    elif tool == "yoyo":
+        command = [".venv/bin/yoyo", "apply", "--batch", "--no-config-file", f"--database=sqlite:///{file}", str(folder)]
     else:
-        command = ["node", "npm-sqlite.js", str(file), str(folder)]
+        command = ["node", f"{tool}.js", str(file), str(folder)]
     ran = subprocess.run(command, cwd=HERE, capture_output=True, text=True, check=False)
     if ran.returncode:
         raise RuntimeError(f"{tool} failed: {ran.stdout}{ran.stderr}")

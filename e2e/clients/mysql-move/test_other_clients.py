@@ -5,6 +5,7 @@ import sqlite3
 import subprocess
 import unittest
 from contextlib import closing
+from urllib.request import urlopen
 
 from harness.hrana import Hrana
 from harness.mysql import MySql
@@ -110,12 +111,15 @@ class OtherClients(OnPair):
 
     def test_abandoned_temporary_tables_are_still_dropped(self) -> None:
         self.with_trigger("kept", "INSERT")
-        left = "SELECT 1 FROM sqlite_schema WHERE name LIKE 'mysql_temporary_%'"
-        with Hrana(self.primary.client_port) as other:
-            self.ours.run("CREATE TEMPORARY TABLE brief (n INT)")
-            self.assertTrue(other.run(left))
-            self.ours.close()
-            wait_for("the sweep", lambda: not other.run(left))
+
+        def is_stored() -> bool:
+            with urlopen(f"{self.primary.url}/admin/v1/copy") as copy:
+                return b"mysql_temporary_" in copy.readline()
+
+        self.ours.run("CREATE TEMPORARY TABLE brief (n INT)")
+        self.assertTrue(is_stored())
+        self.ours.close()
+        wait_for("the sweep", lambda: not is_stored())
 
 
 class Copies(unittest.TestCase):

@@ -170,10 +170,17 @@ class Stores(Case):
     def test_variables_of_aws_that_have_no_effect_are_named(self):
         # Without credentials no request is sent.
         command = "backup", "list", "s3://shop/db", f"--backup-credentials-file={self.directory}/missing"
-        _, said = self.run_command(*command, AWS_PROFILE="other", AWS_ENDPOINT_URL=f"http://{HOST}:1")
+        _, said = self.run_command(*command, AWS_PROFILE="other")
         self.assertIn("/missing", said)
         self.assertIn("AWS_PROFILE is ignored", said)
-        self.assertIn("AWS_ENDPOINT_URL is ignored", said)
+        code, said = self.run_command(*command, AWS_ENDPOINT_URL=f"http://{HOST}:1")
+        self.assertEqual((code, "AWS_ENDPOINT_URL is not read" in said), (3, True), said)
+
+    def test_a_mistyped_setting_stops_the_start(self):
+        for name, right in (("BACKUP_KEYFILE", "BACKUP_KEY_FILE"), ("TOKEN_FILE", "TOKENS_FILE"), ("AKC", "ACK")):
+            code, said = self.run_command("serve", f"--data-dir={self.directory}/data", **{f"TIDEGATE_{name}": "1"})
+            self.assertEqual((code, f"TIDEGATE_{right}" in said), (3, True), said)
+        self.assertFalse((self.directory / "data").exists())
 
     def test_a_directory_without_hard_links_is_named_as_such(self):
         node = self.enterContext(single_node())

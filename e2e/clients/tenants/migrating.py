@@ -33,6 +33,12 @@ class MigrationCase(unittest.TestCase):
         for sql in filter(str.strip, script.split(";")):
             self.cluster.sql(self.name, sql)
 
+    def begin_migrated(self, script: str) -> None:
+        """The tables get a history, which no folder contradicts."""
+        self.begin(script)
+        first = {"name": self.name, "files": [{"name": "0_origin", "sql": "SELECT 1"}], "accept_history": True}
+        self.cluster.admin("databases/migrate", first)
+
     def migrate(self, files: dict[str, str], *flags: str, code: int = 0) -> str:
         """Runs the command on a folder with exactly these files, and returns all that it prints."""
         folder = self.cluster.directory / self.name

@@ -105,7 +105,7 @@ class Fairness(unittest.TestCase):
         parts = ({"alg": "EdDSA"}, {"p": {"rw": {"ns": ["shop", "other"]}}})
         signed = b".".join(encoded(json.dumps(part).encode()) for part in parts)
         jwt = (signed + b"." + encoded(key.sign(signed))).decode()
-        with node(f"--jwt-key-file={public.name}", "--databases-restrict-jwts=true", tokens=True) as c:
+        with node(f"--jwt-key-file={public.name}", tokens=True) as c:
             c.create("shop")
             for path, body in (
                 ("/admin/v1/databases/create", {"name": "other"}),

@@ -101,13 +101,13 @@ class Doubts(MigrationCase):
             (check, dbmate(f"UPDATE {update}", "transaction:false"), []),
         ):
             with self.subTest(sql):
-                self.begin(f"CREATE TABLE t ({column}); INSERT INTO t VALUES (5), (6)")
+                self.begin_migrated(f"CREATE TABLE t ({column}); INSERT INTO t VALUES (5), (6)")
                 self.assertIn("may have taken effect", self.migrate({"1.sql": sql}, *flags, code=1))
                 self.assertIn("was interrupted", self.migrate({"1.sql": sql}, *flags, code=1))
                 self.assertEqual(self.values("SELECT v FROM t WHERE rowid = 1"), ["500"])
 
     def test_a_resumed_file_keeps_its_foreign_key_setting(self):
-        self.begin(BOOKS)
+        self.begin_migrated(BOOKS)
         self.migrate({"1.sql": "SELECT 1; DELETE FROM oops"}, MYSQL, "--foreign-keys=off", code=1)
         files = {"1.sql": "SELECT 1; DELETE FROM author"}
         for flags in ([], ["--foreign-keys=on"]):
@@ -128,7 +128,7 @@ class Doubts(MigrationCase):
             (f"-- Up\n{replace}", 1),
         ):
             with self.subTest(text):
-                self.begin(BOOKS)
+                self.begin_migrated(BOOKS)
                 self.assertEqual("--foreign-keys on|off" in self.migrate({"1.sql": text}, code=code), bool(code))
                 self.assertEqual(self.books(), 2)
 
@@ -138,7 +138,7 @@ class Doubts(MigrationCase):
         seed = {"seed.sql": "INSERT INTO t VALUES (7)"}
         for other in (letter, seed):
             self.assertIn("--format plain", self.migrate({"1_a.sql": marked} | other, code=3))
-        self.migrate({"1_a.sql": f"{marked}-- drop table t;\n"} | letter | seed)
+        self.migrate({"1_a.sql": f"{marked}-- drop table t;\n"} | letter | seed, "--plain-file=seed")
         self.assert_rows(5, "a\n-- The team\nb", 7)
 
     def test_a_numbered_file_beside_those_of_prisma_needs_the_format(self):

@@ -14,7 +14,7 @@ def prisma(sql):
 
 class Formats(MigrationCase):
     def test_an_unknown_undo_marker_stops_all_files(self):
-        self.begin(BOOKS)
+        self.begin_migrated(BOOKS)
         for marker in (
             *("-- Down", "-- !Downs", "-- //@UNDO", "-- migrate: down", "--MIGRATE:DOWN", "/* Rollback */"),
             *("-- ==== DOWN MIGRATION ====", "-- Down: remove the books", "-- +tool Down", "-- Roll back"),
@@ -29,8 +29,8 @@ class Formats(MigrationCase):
         self.assertEqual(self.books(), 0)
         self.assertIn("1 already current", self.migrate(files))
 
-    def test_ordinary_comments_and_unnumbered_files_run_in_a_plain_folder(self):
-        self.begin(BOOKS)
+    def test_ordinary_comments_run_in_a_plain_folder_and_stray_files_need_a_flag(self):
+        self.begin_migrated(BOOKS)
         files = {
             "1.sql": f"-- Revert the prices\n{ADD} -- down\n{ADD}\n-- Rollback\n-- DELETE FROM book;",
             "2.sql": "CREATE TABLE votes (\n-- down\nn);\nINSERT INTO votes VALUES ('\n-- Down\n'); SELECT 1",
@@ -38,14 +38,17 @@ class Formats(MigrationCase):
             "seed.sql": ADD,
             "2025/4.sql": "DELETE FROM book",
         }
-        said = self.migrate(files)
-        self.assertIn("seed.sql has no number", said)
+        self.assertIn("2025/4.sql would be passed over", self.migrate(files, code=3))
+        self.assertIn("--plain-file seed", self.migrate(files, "--format=plain", code=1))
+        self.assertEqual(self.books(), 2)
+        said = self.migrate(files, "--format=plain", "--plain-file=seed")
         self.assertIn("passed over: 2025/4.sql", said)
-        self.assertEqual(self.books(), 6)
+        self.migrate(files | {"5.sql": ADD}, "--format=plain")
+        self.assertEqual(self.books(), 7)
 
     def test_a_tool_chooses_its_files(self):
         for files in ({"1_revert_a.sql": dbmate(ADD)}, {"1-a.sql": f"-- Up\n{ADD}\n-- Down\nDROP TABLE book"}, prisma(ADD)):
-            self.begin(BOOKS)
+            self.begin_migrated(BOOKS)
             self.assertIn("passed over: reset.sql", self.migrate(files | {"reset.sql": "DELETE FROM book"}))
             self.assertEqual(self.books(), 3)
 
@@ -53,14 +56,14 @@ class Formats(MigrationCase):
         clear = dbmate("DELETE FROM book;")
         for other, code in (("reset.sql", 3), ("10_b.sql", 1)):
             for flag, books in (("plain", 0), ("dbmate", 3 if code == 3 else 1)):
-                self.begin(BOOKS)
+                self.begin_migrated(BOOKS)
                 files = {"2_a.sql": dbmate(ADD), other: clear}
                 self.assertIn(f"--format {flag}", self.migrate(files, code=code))
-                self.migrate(files, f"--format={flag}")
+                self.migrate(files, f"--format={flag}", *[f"--plain-file={other}"] * (flag == "plain"))
                 self.assertEqual(self.books(), books)
 
     def test_up_markers_alone_put_an_unnumbered_file_in_doubt(self):
-        self.begin(BOOKS)
+        self.begin_migrated(BOOKS)
         files = {"1-revert_prices.sql": f"-- Up\n{ADD}"}
         self.assertIn("--format npm-sqlite", self.migrate(files | {"reset.sql": "DELETE FROM book"}, code=3))
         self.migrate(files)
@@ -72,7 +75,7 @@ class Formats(MigrationCase):
         self.assertEqual(self.books(), 3)
 
     def test_a_dry_run_shows_what_drops_or_deletes(self):
-        self.begin(BOOKS)
+        self.begin_migrated(BOOKS)
         sql = f"{ADD}\n-- why\nDELETE\nFROM book; ALTER TABLE author DROP name;"
         said = self.migrate({"1.sql": dbmate(sql)}, "--dry-run")
         self.assertRegex(said, "1 drops or deletes:\n  DELETE FROM book;?\n  ALTER TABLE author DROP name;?\n0 migrated")
@@ -83,6 +86,7 @@ class ForeignKeys(MigrationCase):
     def test_a_setting_that_matters_must_be_chosen(self):
         replace = "INSERT OR REPLACE INTO author VALUES (1, 'b');"
         for files in (
+            {"1.up.sql": replace},
             {"1.sql": dbmate(replace)},
             {"1.sql": dbmate(replace, "transaction:false")},
             {"1.sql": dbmate(f"BEGIN; {replace} COMMIT;", "transaction:false")},
@@ -92,19 +96,18 @@ class ForeignKeys(MigrationCase):
         ):
             for setting, books in (("on", 0), ("off", 2)):
                 with self.subTest(files=files, setting=setting):
-                    self.begin(BOOKS)
+                    self.begin_migrated(BOOKS)
                     self.assertIn("--foreign-keys on|off", self.migrate(files, code=1))
                     self.assertEqual((self.books(), self.values("SELECT name FROM author")), (2, ["a"]))
                     self.migrate(files, f"--foreign-keys={setting}")
                     self.assertEqual(self.books(), books)
 
-    def test_a_drop_cascades_only_if_the_file_or_the_operator_switches_the_keys_on(self):
-        drop = "DROP TABLE author;"
-        for sql, flags in ((drop, ["--foreign-keys=on"]), (f"PRAGMA foreign_keys = ON; {drop}", [])):
-            self.begin(BOOKS)
-            self.assertIn("would lose data", self.migrate({"1.sql": drop}, code=1))
+    def test_a_drop_cascades_only_if_the_operator_switches_the_keys_on(self):
+        for sql in ("DROP TABLE author;", "PRAGMA foreign_keys = ON; DROP TABLE author;"):
+            self.begin_migrated(BOOKS)
+            self.assertIn("--foreign-keys on|off", self.migrate({"1.sql": sql}, code=1))
             self.assertEqual(self.books(), 2)
-            self.migrate({"1.sql": sql}, *flags)
+            self.migrate({"1.sql": sql}, "--foreign-keys=on")
             self.assertEqual(self.books(), 0)
 
     def test_a_setting_that_does_not_matter_needs_no_flag(self):
@@ -121,13 +124,13 @@ class ForeignKeys(MigrationCase):
             (prisma(ADD + redefine + ADD), 4),
         ):
             with self.subTest(files=files):
-                self.begin(BOOKS)
+                self.begin_migrated(BOOKS)
                 self.assertNotIn("orphans", self.migrate(files))
                 self.assertEqual(self.books(), books)
 
     def test_only_new_orphans_are_named(self):
         for dialect, off in (("sqlite", "PRAGMA foreign_keys = OFF;"), ("mysql", "SET foreign_key_checks = 0;")):
-            self.begin(BOOKS)
+            self.begin_migrated(BOOKS)
             files = {"1.sql": f"{off} DELETE FROM author"}
             self.assertIn("`book` has new orphans", self.migrate(files, f"--dialect={dialect}"))
             self.assertNotIn("orphans", self.migrate(files | {"2.sql": files["1.sql"]}, f"--dialect={dialect}"))

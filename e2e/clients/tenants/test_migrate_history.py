@@ -18,7 +18,7 @@ class Histories(MigrationCase):
             files = FIRST | {f"{name}.sql": f"-- edited\n{CENTS}"}
             self.assertIn("`2_cents`, which is applied", self.migrate(files, code=1))
         self.assertEqual(self.values("SELECT x FROM a"), ["500"])
-        self.migrate(files, "--accept-history")
+        self.migrate(files, "--accept-history", "--plain-file=cents")
         self.assertEqual(self.values("SELECT x FROM a"), ["50000"])
 
     def test_a_squashed_folder_needs_a_baseline_once(self):
@@ -46,14 +46,16 @@ class Histories(MigrationCase):
     def test_the_history_of_an_unknown_tool_is_noticed(self):
         for sql in ("CREATE TABLE migrations AS SELECT 2 n", "PRAGMA user_version = 2"):
             self.begin(f"{FIRST['1_a.sql']}; {sql}")
-            self.assertIn("another tool", self.migrate({"2_cents.sql": CENTS}, code=1))
+            self.assertIn("tables but no history", self.migrate({"2_cents.sql": CENTS}, code=1))
             self.migrate(APPLIED | {"3.sql": MORE}, "--baseline=2_cents")
             self.assertEqual(self.values("SELECT x FROM a"), ["6"])
         self.begin(FIRST["1_a.sql"])
-        self.assertIn("tables but no history", self.migrate({"3.sql": MORE}))
+        self.assertIn("tables but no history", self.migrate({"3.sql": MORE}, code=1))
+        self.migrate({"3.sql": MORE}, "--accept-history")
+        self.assertEqual(self.values("SELECT x FROM a"), ["6"])
 
-    def test_a_setting_keeps_a_customer_from_editing_the_history(self):
-        for flags in ([], ["--databases-protect-migrations=true"]):
+    def test_a_customer_edits_the_history_only_if_a_setting_allows_it(self):
+        for flags in ([], ["--databases-protect-migrations=false"]):
             with node(*flags, tokens=True) as c:
                 token = c.command("db", "signup", "shop").strip()
                 sql = "CREATE TABLE a (x); CREATE TABLE b (x);"
@@ -61,8 +63,8 @@ class Histories(MigrationCase):
                 c.admin("databases/migrate", {"name": "shop", "files": [{"name": "1", "sql": sql}]})
                 c.sql("shop", "INSERT INTO a VALUES (1)", token=token)
                 for edit in ("DELETE FROM Tidegate_Migrations", "INSERT INTO b VALUES (1)"):
-                    self.assertEqual("role `schema`" in str(c.execute("shop", edit, token=token).body), bool(flags))
-                self.assertEqual(len(c.sql("shop", "SELECT 1 FROM tidegate_migrations", token=token)), len(flags))
+                    self.assertEqual("role `schema`" in str(c.execute("shop", edit, token=token).body), not flags)
+                self.assertEqual(len(c.sql("shop", "SELECT 1 FROM tidegate_migrations", token=token)), 1 - len(flags))
 
 
 def mysql_file(*parts):

@@ -7,7 +7,7 @@ use std::process::Command;
 use anyhow::{Result, ensure};
 use tempfile::TempDir;
 use tidegate_e2e::certs::certificates;
-use tidegate_e2e::node::{binary, free_port, tidegate};
+use tidegate_e2e::node::{binary, tidegate};
 use tidegate_e2e::pair::READY_LIMIT;
 use tidegate_e2e::{Node, NodeOptions, tokens};
 
@@ -109,11 +109,14 @@ async fn a_certificate_is_renewed_in_the_file_behind_a_link_and_files_keep_their
 }
 
 #[test]
-fn a_new_token_file_heeds_the_umask_and_an_existing_one_keeps_its_mode() -> Result<()> {
+fn a_new_token_file_is_private_and_an_existing_one_keeps_its_mode() -> Result<()> {
     let dir = tidegate_e2e::scratch()?;
+    let public = dir.path().join("public");
+    fs::write(&public, "")?;
+    fs::set_permissions(&public, fs::Permissions::from_mode(0o644))?;
     for (umask, file, mode) in [
-        ("077", "private", 0o600),
         ("022", "private", 0o600),
+        ("077", "private", 0o600),
         ("022", "public", 0o644),
         ("077", "public", 0o644),
     ] {
@@ -129,38 +132,38 @@ fn a_new_token_file_heeds_the_umask_and_an_existing_one_keeps_its_mode() -> Resu
 }
 
 #[tokio::test]
-async fn a_mysql_listener_without_tls_warns_that_the_token_file_is_a_secret() -> Result<()> {
-    const WARNING: &str = "accepts logins without TLS";
-    let (dir, other) = (tidegate_e2e::scratch()?, tidegate_e2e::scratch()?);
-    let certs = certificates(dir.path(), &[]).await?;
-    let [list, cert, key] = ["tokens", "client/tls.crt", "client/tls.key"]
-        .map(|name| certs.join(name).display().to_string());
-    tokens::create(&list, "app", "write").await?;
-    let address = format!("127.0.0.1:{}", free_port()?);
-    let plain = ["--tokens-file", &list, "--mysql-addr", &address];
-    let log = started(&dir, &plain).await?.log();
-    ensure!(log.contains(WARNING) && log.contains(&list), "{log}");
-    let tls = ["--tls-client-cert", &cert, "--tls-client-key", &key];
-    let log = started(&other, &[plain, tls].concat()).await?.log();
-    ensure!(!log.contains(WARNING), "{log}");
+async fn a_node_closes_the_files_that_an_earlier_release_has_left_open() -> Result<()> {
+    let dir = tidegate_e2e::scratch()?;
+    let tokens = dir.path().join("tokens");
+    let file = tokens.display().to_string();
+    command(&["token", "create", "app", "--role=read", "--file", &file]).await?;
+    let mut node = started(&dir, &["--tokens-file", &file]).await?;
+    let files = ["tidegate.db", "tidegate.db-wal"].map(|it| node.database().with_file_name(it));
+    let open_bits =
+        |path: &std::path::PathBuf| fs::metadata(path).map(|it| it.permissions().mode() & 0o007);
+    ensure!(files.iter().all(|it| open_bits(it).is_ok_and(|it| it == 0)));
+    node.kill()?;
+    for path in files.iter().chain([&tokens]) {
+        fs::set_permissions(path, fs::Permissions::from_mode(0o644))?;
+    }
+    node.spawn()?;
+    node.wait_ready(READY_LIMIT).await?;
+    for path in files.iter().chain([&tokens]) {
+        ensure!(open_bits(path)? == 0, "{}", path.display());
+    }
     Ok(())
 }
 
 #[tokio::test]
-async fn a_jwt_whose_audience_is_not_checked_is_accepted_with_a_warning() -> Result<()> {
-    for (audience, warnings) in [("", 1), ("shop", 0)] {
+async fn a_jwt_with_an_audience_is_accepted_only_if_that_is_configured() -> Result<()> {
+    for (audience, is_accepted) in [("", false), ("billing", false), ("shop", true)] {
         let dir = tidegate_e2e::scratch()?;
         let keys = dir.path().join("keys").display().to_string();
         fs::write(&keys, KEY)?;
         let node = started(&dir, &["--jwt-key-file", &keys, "--jwt-audience", audience]).await?;
-        let client = node.client().with_token(JWT);
-        client.execute("SELECT 1", &[]).await.rows()?;
-        client.execute("SELECT 2", &[]).await.rows()?;
-        let log = node.log();
-        ensure!(
-            log.matches("set auth.jwt_audience").count() == warnings,
-            "{log}"
-        );
+        let (status, said) = node.client().with_token(JWT).get("/status").await?;
+        let is_named = status == 401 && said.contains("auth.jwt_audience");
+        ensure!(if is_accepted { status == 200 } else { is_named }, "{said}");
     }
     Ok(())
 }
@@ -227,7 +230,7 @@ async fn a_token_that_expires_soon_is_a_warning_that_fails_no_check() -> Result<
 }
 
 #[tokio::test]
-async fn config_check_warns_of_files_that_it_cannot_open() -> Result<()> {
+async fn config_check_fails_for_files_that_it_cannot_open() -> Result<()> {
     let dir = tidegate_e2e::scratch()?;
     let file = dir.path().join("tidegate.toml").display().to_string();
     let text = format!(
@@ -235,7 +238,8 @@ async fn config_check_warns_of_files_that_it_cannot_open() -> Result<()> {
          jwt_key_file = '{file}'\n[backup]\nretention = '30d'\ncredentials_file = 'instance'\n"
     );
     fs::write(&file, text)?;
-    let said = command(&["config", "check", &file]).await?;
+    ensure!(command(&["config", "check", &file]).await.is_err());
+    let said = command(&["config", "check", "--strict=false", &file]).await?;
     let is_named = said.contains("warning: auth.tokens_file: cannot open");
     ensure!(is_named && said.matches("warning").count() == 1, "{said}");
     Ok(())

@@ -156,27 +156,17 @@ async fn the_host_name_of_a_store_is_resolved_without_the_c_library() -> Result<
 }
 
 #[tokio::test]
-async fn an_endpoint_beside_a_folder_raises_the_alarm_and_the_folder_is_written() -> Result<()> {
+async fn a_bucket_without_its_scheme_is_refused() -> Result<()> {
     let dir = tidegate_e2e::scratch()?;
-    let store = Store::start(dir.path(), |_| None)?;
-    let (folder, flags) = (dir.path().join("bkt/shop"), store.flags()?);
-    let flags: Vec<&str> = flags.iter().map(String::as_str).collect();
-    let mut options = NodeOptions::primary("n1", &dir.path().join("n1"))?;
-    let words = ["--backup-to", text(&folder)?];
-    options
-        .extra
-        .extend(words.iter().chain(&flags).map(|word| (*word).to_owned()));
-    let mut node = Node::start(options)?;
-    node.wait_ready(READY_LIMIT).await?;
-    wait_archived(&mut node).await?;
-    wait_alarm(&mut node, "is a local directory").await?;
-    let words = [&["backup", "list", text(&folder)?], &flags[..]].concat();
-    let (code, said) = tidegate(&words, DEADLINE).await?;
-    ensure!(
-        code == 0
-            && said.contains("point-in-time recovery")
-            && said.contains("is a local directory"),
-        "{said}"
-    );
+    let data = format!("--data-dir={}", dir.path().join("n1").display());
+    for command in [&["serve", &data, "--backup-to"][..], &["backup", "list"]] {
+        let words = [
+            command,
+            &["bkt/shop", "--backup-endpoint=http://127.0.0.1:1"],
+        ]
+        .concat();
+        let (code, said) = tidegate(&words, DEADLINE).await?;
+        ensure!(code == 3 && said.contains("is a local directory"), "{said}");
+    }
     Ok(())
 }

@@ -149,7 +149,7 @@ async fn path_header_and_host_select_alike_on_every_route() -> Result<()> {
 }
 
 #[tokio::test]
-async fn the_header_is_ignored_only_until_the_primary_is_enabled() -> Result<()> {
+async fn a_request_that_names_a_database_never_gets_default() -> Result<()> {
     let mut pair = Pair::start(&[], &[]).await?;
     let (primary, replica) = (pair.primary.client(), pair.replica.client());
     populate(&primary, &[]).await?;
@@ -163,8 +163,23 @@ async fn the_header_is_ignored_only_until_the_primary_is_enabled() -> Result<()>
         ensure!(answer.0 == 200 && !answer.1.contains("error"), "{answer:?}");
         Ok(())
     };
-    write().await?;
-    ensure!(pair.replica.log().contains("x-namespace"));
+    ensure!(
+        write()
+            .await
+            .is_err_and(|it: anyhow::Error| it.to_string().contains("404"))
+    );
+    for (header, value, status) in [
+        ("x-namespace", "default", 200),
+        ("x-namespace-bin", "MTI3", 200),
+        ("x-turso-encryption-key", "a2V5", 400),
+    ] {
+        let url = format!("{}/v2/pipeline", replica.url());
+        let answer = send(Method::POST, url, &[(header, value)], &hrana("SELECT 1")).await?;
+        ensure!(
+            answer.0 == status && answer.1.contains(header) == (status == 400),
+            "{answer:?}"
+        );
+    }
     ensure!(replica.get("/db/shop/v2").await?.0 == 404);
 
     pair.replica.stop_in_order()?;
@@ -176,7 +191,7 @@ async fn the_header_is_ignored_only_until_the_primary_is_enabled() -> Result<()>
     let shop = create(&primary, "shop").await?;
     eventually(write).await?;
     wait_rows(&shop, 1).await?;
-    ensure!(number(&primary, "SELECT count(*) FROM t").await? == 2);
+    ensure!(number(&primary, "SELECT count(*) FROM t").await? == 1);
     Ok(())
 }
 
@@ -468,7 +483,7 @@ async fn a_replica_that_missed_the_enabling_does_not_ignore_the_header() -> Resu
     );
     let read = async || send(Method::POST, url.clone(), &[("x-namespace", "shop")], &body).await;
     link.set(Conditions::loud());
-    ensure!(read().await?.1.contains("in default"));
+    ensure!(read().await?.0 == 404);
 
     order(&primary.client(), "enable", json!({})).await?;
     let answer = read().await?;

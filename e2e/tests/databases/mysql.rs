@@ -11,7 +11,7 @@ use tidegate_e2e::client::Client;
 use tidegate_e2e::node::{Node, NodeOptions, signal, tidegate};
 use tidegate_e2e::tokens;
 
-use super::{LIMIT, eventually, number, order, wait_closed};
+use super::{LIMIT, eventually, order, wait_closed};
 use connection::Connection;
 
 /// Clients talk to the last node. `default`, `a` and `b` each have a table `t` with their name in it.
@@ -250,8 +250,12 @@ async fn a_session_outlasts_the_closing_and_the_replacement_of_its_database() ->
     idle.check("SELECT @x, x FROM own => 7,8").await?;
     drop(idle);
     eventually(async || {
-        let sql = "SELECT count(*) FROM sqlite_schema WHERE name LIKE 'mysql_temporary%'";
-        ensure!(number(&cluster.client(1).in_database("a"), sql).await? == 0);
+        let left = cluster
+            .client(1)
+            .in_database("a")
+            .mysql_temporary_tables()
+            .await?;
+        ensure!(left.is_empty(), "{left:?}");
         Ok(())
     })
     .await?;

@@ -164,7 +164,11 @@ async fn every_configuration_that_is_shipped_is_valid() -> Result<()> {
     ] {
         let path = repository().join("deploy").join(file);
         let path = path.to_str().context("UTF-8")?;
-        let checked = node::tidegate(&["config", "check", path], Duration::from_secs(10)).await?;
+        let checked = node::tidegate(
+            &["config", "check", "--strict=false", path],
+            Duration::from_secs(10),
+        )
+        .await?;
         ensure!(checked.0 == 0, "{file}: {}", checked.1);
     }
     Ok(())

@@ -5,7 +5,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 
-import { assertUsable, button, goTo, launch, NARROW, open, picture, sees, submit } from "../support/browser.js";
+import { assertUsable, button, goTo, KEEPS_PAGES, launch, NARROW, open, picture, sees, submit } from "../support/browser.js";
 import { Cluster, tidegate } from "../support/nodes.js";
 
 const cluster = new Cluster(2);
@@ -53,6 +53,26 @@ test("an admin lists the databases, and every view follows the selection", async
   await picture(page, "databases-cluster");
   await page.goto(`${n2.url}/ui/?database=none`);
   await sees(page, "does not exist");
+});
+
+test("Back does not undo Sign out", async (t) => {
+  const keeping = await launch(KEEPS_PAGES);
+  t.after(() => keeping.close());
+  const page = await keeping.newPage();
+  await page.addInitScript(() => addEventListener("pageshow", (it) => it.persisted && (sessionStorage.restored = 1)));
+  await page.goto(`${n2.url}/ui/`);
+  await page.locator("input[type=password]").fill(admin.trim());
+  await page.keyboard.press("Enter");
+  await goTo(page, "Databases");
+  await page.getByRole("link", { name: "wiki" }).click();
+  await sees(page, "of_wiki");
+  await button(page, "Sign out").click();
+  await page.locator("input[type=password]").waitFor();
+  await page.evaluate(() => history.back());
+  await page.waitForURL((url) => !url.search);
+  await page.locator("input[type=password]").waitFor();
+  assert.equal(await page.evaluate(() => sessionStorage.restored), "1");
+  assert.equal(await page.getByText("wiki").count(), 0);
 });
 
 test("the list shows access, migration and usage", async (t) => {

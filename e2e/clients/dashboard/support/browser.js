@@ -21,12 +21,16 @@ const QUIET = [
 export const WIDE = { width: 1600, height: 1000 };
 export const NARROW = { width: 360, height: 740 };
 
+export const KEEPS_PAGES = "--enable-features=BackForwardCache";
+
 export function launch(...flags) {
   const executablePath = execFileSync("which", [env.CHROMIUM ?? "chromium"], { encoding: "utf8" }).trim();
   // As root Chromium does not start with its sandbox.
   return chromium.launch({
     executablePath,
     args: [...QUIET, ...flags],
+    // People's browsers have this cache.
+    ignoreDefaultArgs: flags.includes(KEEPS_PAGES) ? ["--disable-back-forward-cache"] : [],
     chromiumSandbox: process.getuid() !== 0,
     timeout: DEADLINE_MS,
   });
