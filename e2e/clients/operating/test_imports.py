@@ -61,7 +61,7 @@ class Imports(unittest.TestCase):
         if written == shown:
             return
         self.assertTrue(all(map(is_same_number, written, shown)), (written, shown))
-        if not declared:
+        if declared in ("", "STRING"):
             # Nobody has said that these are numbers, so no spelling that could carry a meaning may be lost.
             self.assertNotIn(kind, ("codes", "zip codes"))
             self.assertEqual(len(set(written)), len(set(shown)), (written, shown))
@@ -92,7 +92,7 @@ class Imports(unittest.TestCase):
         shown = [it for it in csv.reader(io.StringIO(exported, newline="")) if it != names]
         if code:
             self.assertFalse(set(kinds) <= set(PLAIN), said)
-            self.assertRegex(said, re.escape(f"{file}:") + r"\d+: .*--[a-z]+")
+            self.assertRegex(said, re.escape(f"{file}:") + r"\d+: (?s:.*)--[a-z]+")
             self.assertEqual(shown, [])
             return "refused"
         self.assertEqual(len(shown), len(rows))

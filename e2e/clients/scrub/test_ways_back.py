@@ -49,14 +49,14 @@ class EarlierStates(unittest.TestCase):
         with scratch_directory() as archive, single_node(f"--backup-to={archive}", "--backup-every=1s") as node:
             tidegate("sql", node.url, "-c", ROWS)
             add_shop(node)
-            wait_for("the archive", lambda: restored(archive) and restored(archive, "--database=shop"))
+            wait_for("the archive", lambda: restored(archive, "--database=default") and restored(archive, "--database=shop"))
             for value in "first", "second":
                 node.stop()
                 for path in node.data.rglob("tidegate.db"):
                     if b"DE0000001" in path.read_bytes():
                         with_sqlite(path, f"UPDATE account SET iban = '{value}' WHERE id = 700")
                 start(node)
-                for name, which in ("damage", []), ("database_copies", ["--database=shop"]):
+                for name, which in ("damage", ["--database=default"]), ("database_copies", ["--database=shop"]):
                     self.assertIn(value, tidegate("sql", node.url, *which, "-c", IBAN))
                     wait_for("the archived edit", lambda w=which, v=value: restored(archive, *w) == v)
                     at = alarm(node, name, r"restore.* --at (@\d+)")[1]

@@ -42,10 +42,10 @@ pub fn run(data: &[u8]) {
     if let Ok(keys) = Keys::parse(text) {
         let (signed, signature) = SIGNED[0];
         let token = format!("{signed}.{signature}");
-        assert!(keys.check(&token, None, NOW).is_none() || text.contains(KEY) || is_pem(text));
+        assert!(keys.check(&token, None, NOW).is_err() || text.contains(KEY) || is_pem(text));
     }
     let keys = Keys::parse(KEY).expect("a key");
-    if keys.check(text, None, NOW).is_some() {
+    if keys.check(text, None, NOW).is_ok() {
         let signed = text.rsplit_once('.').map(|(signed, _)| signed);
         assert!(
             SIGNED.iter().any(|(known, _)| Some(*known) == signed),

@@ -250,11 +250,10 @@ async fn a_session_outlasts_the_closing_and_the_replacement_of_its_database() ->
     idle.check("SELECT @x, x FROM own => 7,8").await?;
     drop(idle);
     eventually(async || {
-        let left = cluster
-            .client(1)
-            .in_database("a")
-            .mysql_temporary_tables()
-            .await?;
+        // The query keeps the database open, as the sweep needs it.
+        let client = cluster.client(1).in_database("a");
+        client.execute("SELECT * FROM t", &[]).await.rows()?;
+        let left = client.mysql_temporary_tables().await?;
         ensure!(left.is_empty(), "{left:?}");
         Ok(())
     })

@@ -161,7 +161,7 @@ async fn local_files_equal_the_database_under_generated_writes_and_schema_change
         &["scrub", "--url", &url],
         &["scrub", "--url", &other],
         &["backup", &url, "--to", &backups],
-        &["restore", &backups, "--file", &file],
+        &["restore", &backups, "--database=default", "--file", &file],
     ] {
         let (code, said) = tidegate(words, LIMIT).await?;
         ensure!(code == 0 && !said.contains("left out"), "{words:?}: {said}");

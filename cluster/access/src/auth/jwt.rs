@@ -112,7 +112,7 @@ impl Keys {
 
     /// Returns what a token says, if one of these keys signed it and it is good at this moment. The role is the highest
     /// that it has in a database.
-    pub(super) fn check(
+    pub fn check(
         &self,
         token: &str,
         audience: Option<&str>,

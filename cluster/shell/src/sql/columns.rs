@@ -52,7 +52,10 @@ impl Column {
             name: name.to_owned(),
             declared: declared.to_owned(),
             is_number: has(&["INT"])
-                || !is_text && has(&["REAL", "FLOA", "DOUB", "NUMERIC", "DECIMAL"]),
+                || !is_text
+                    && has(&[
+                        "REAL", "FLOA", "DOUB", "NUMERIC", "NUMBER", "DECIMAL", "MONEY",
+                    ]),
             converts: has(&["INT"])
                 || !(is_text || has(&["BLOB"]) || ["", "ANY"].contains(&&*upper)),
             is_real: !has(&["INT"]) && !is_text && has(&["REAL", "FLOA", "DOUB"]),
@@ -66,9 +69,21 @@ impl Column {
 
     /// Returns whether the engine would store this text as a number with other digits.
     pub fn rounds(&self, text: &str) -> bool {
-        let is_kept_whole = !self.is_real && text.parse::<i64>().is_ok();
-        let is_numeral = text.parse::<f64>().is_ok() && text.contains(|c: char| c.is_ascii_digit());
-        self.converts && is_numeral && !is_kept_whole && !fits_double(text)
+        let has_digit = text.contains(|c: char| c.is_ascii_digit());
+        let double = match text.parse::<f64>() {
+            Ok(double) if self.converts && has_digit => double,
+            _ => return false,
+        };
+        // A type such as STRING converts too, although nobody has said that zeros and spelling mean nothing.
+        if !self.is_number && (type_of(text) == 2 || is_padded(text)) {
+            return true;
+        }
+        let is_whole = double.fract() == 0.0 && double.abs() < i64::MAX as f64;
+        match self.is_real {
+            false if text.parse::<i64>().is_ok() => false,
+            false if is_whole => significant(&format!("{double:.0}")) != significant(text),
+            _ => !fits_double(text),
+        }
     }
 }
 
@@ -95,7 +110,7 @@ impl Seen {
     fn add_number(&mut self, line: usize, text: &str) {
         let fraction = text.split_once('.').map_or("", |(_, it)| it);
         self.has_other_scales |= *self.scale.get_or_insert(fraction.len()) != fraction.len();
-        if fraction.len() > 1 && fraction.ends_with('0') && is_digits(fraction) {
+        if is_padded(text) {
             self.padded.get_or_insert_with(|| (line, text.to_owned()));
         }
         if !fits_double(text) {
@@ -174,6 +189,12 @@ fn is_digits(text: &str) -> bool {
     digits.bytes().all(|byte| byte.is_ascii_digit())
 }
 
+/// Returns whether a fraction ends in a zero that a double would not keep.
+fn is_padded(text: &str) -> bool {
+    text.split_once('.')
+        .is_some_and(|(_, it)| it.len() > 1 && it.ends_with('0') && is_digits(it))
+}
+
 /// `12,5`, `1.234,50`, `$12`, `40 %`, `1.5 kg` and the like.
 fn is_like_number(text: &str) -> bool {
     let bare = text.trim_matches(|c: char| "$€£¥%+-".contains(c) || c.is_whitespace());
@@ -183,7 +204,7 @@ fn is_like_number(text: &str) -> bool {
     };
     let is_part = |c: char| c.is_ascii_digit() || c.is_whitespace() || ['.', ','].contains(&c);
     let is_bare = bare == text;
-    bare.chars().all(is_part) && (!is_bare || text.matches(',').count() == 1)
+    !bare.is_empty() && bare.chars().all(is_part) && (!is_bare || text.matches(',').count() == 1)
 }
 
 /// The strictest type for a value. A number counts if it is written as the node would write it, so that
@@ -275,6 +296,25 @@ mod tests {
     }
 
     #[test]
+    fn a_column_that_would_store_other_digits_says_so() {
+        for (declared, text, rounds) in [
+            ("STRING", "1.250", true),
+            ("STRING", "12E3", true),
+            ("DATETIME", "0930", true),
+            ("BOOLEAN", "1", false),
+            ("NUMBER(9,2)", "1.50", false),
+            ("INT", "7.433986025116129e+18", true),
+            ("INT", "1e+18", false),
+            ("REAL", "7.433986025116129e+18", false),
+            ("REAL", "9007199254740993", true),
+            ("TEXT", "1.250", false),
+        ] {
+            let column = Column::new("c", declared);
+            assert_eq!(column.rounds(text), rounds, "{text} as {declared}");
+        }
+    }
+
+    #[test]
     fn a_column_is_one_of_numbers_if_all_its_values_are() {
         for (values, declared, intruder, is_remarked) in [
             (vec!["1", " 2 ", ""], "INTEGER", None, false),
@@ -291,6 +331,7 @@ mod tests {
             (vec!["1.10", "1.1"], "TEXT", None, true),
             (vec!["9007199254740993", "0.5"], "TEXT", None, true),
             (vec!["Ada", "Bob"], "TEXT", None, false),
+            (vec!["€", "$", "-"], "TEXT", None, false),
             (
                 vec!["31.12.2024", "2024-12-31", "10.0.0.1"],
                 "TEXT",

@@ -259,7 +259,13 @@ impl Drill {
             std::fs::remove_file(&file).ok();
             let can_copy = self.site.shape.offer >= Offer::Changes;
             let copied = match can_copy {
-                true => tidegate(&["backup", &url, "--file", text(&file)?], WELL_MAX).await?,
+                true => {
+                    tidegate(
+                        &["backup", &url, "--database=default", "--file", text(&file)?],
+                        WELL_MAX,
+                    )
+                    .await?
+                }
                 false => (0, String::new()),
             };
             let history = tidegate(&["history", &url, "--output", "json"], WELL_MAX).await?;

@@ -158,7 +158,11 @@ impl Drill {
         std::fs::remove_file(&file).ok();
         let at = second.map(|second| format!("--at=@{second}"));
         let mut command = vec!["restore", text(archive)?, "--cluster", cluster];
-        command.extend(["--file", text(&file)?].into_iter().chain(at.as_deref()));
+        command.extend(
+            ["--database=default", "--file", text(&file)?]
+                .into_iter()
+                .chain(at.as_deref()),
+        );
         let (code, said) = self.site.run(&command, WELL_MAX).await?;
         let keys = match code {
             0 | 2 => Ok(self.rows_of(&file)?.all),
