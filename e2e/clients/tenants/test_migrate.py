@@ -16,7 +16,7 @@ class Migrations(unittest.TestCase):
             migrate = ("db", "migrate", str(c.directory))
             self.assertIn("2 behind", c.command(*migrate, "--status", code=1))
             c.sql("b", "CREATE TABLE u (v)")
-            self.assertIn("b: 10: statement 2", c.command(*migrate, at=c.replica(), code=1))
+            self.assertIn("b: 10: statement 2", c.command(*migrate, "--accept-history", at=c.replica(), code=1))
             c.sql("b", "DROP TABLE u")
             self.assertEqual(json.loads(c.command(*migrate, "--output=json"))["migrated"], 1)
             for name in "ab":
@@ -50,7 +50,8 @@ class Migrations(unittest.TestCase):
             }.items():
                 (c.directory / name).parent.mkdir(exist_ok=True)
                 (c.directory / name).write_text(sql)
-            self.assertIn("1 migrated", c.command("db", "migrate", str(c.directory)))
+            self.assertIn("--foreign-keys on|off", c.command("db", "migrate", str(c.directory), code=1))
+            self.assertIn("1 migrated", c.command("db", "migrate", str(c.directory), "--foreign-keys=off"))
             self.assertEqual(c.sql("a", "SELECT p FROM c"), [("1",)])
 
     def test_doubtful_files_and_histories_are_refused(self) -> None:

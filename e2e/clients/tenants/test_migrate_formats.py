@@ -39,9 +39,9 @@ class Formats(MigrationCase):
             "2025/4.sql": "DELETE FROM book",
         }
         self.assertIn("2025/4.sql would be passed over", self.migrate(files, code=3))
-        self.assertIn("--plain-file seed", self.migrate(files, "--format=plain", code=1))
+        self.assertIn("--plain-file seed", self.migrate(files, "--format=plain", "--accept-history", code=1))
         self.assertEqual(self.books(), 2)
-        said = self.migrate(files, "--format=plain", "--plain-file=seed")
+        said = self.migrate(files, "--format=plain", "--accept-history", "--plain-file=seed")
         self.assertIn("passed over: 2025/4.sql", said)
         self.migrate(files | {"5.sql": ADD}, "--format=plain")
         self.assertEqual(self.books(), 7)
@@ -59,7 +59,7 @@ class Formats(MigrationCase):
                 self.begin_migrated(BOOKS)
                 files = {"2_a.sql": dbmate(ADD), other: clear}
                 self.assertIn(f"--format {flag}", self.migrate(files, code=code))
-                self.migrate(files, f"--format={flag}", *[f"--plain-file={other}"] * (flag == "plain"))
+                self.migrate(files, f"--format={flag}", *[f"--plain-file={other}", "--accept-history"] * (flag == "plain"))
                 self.assertEqual(self.books(), books)
 
     def test_up_markers_alone_put_an_unnumbered_file_in_doubt(self):
