@@ -87,7 +87,7 @@ def measure(program: str, count: int) -> Iterator[tuple[str, Figures]]:
             insist(run, primary, name, WRITE)
 
         def migrate(name: str) -> None:
-            insist(order, primary, "migrate", {"name": name, "files": MIGRATION})
+            insist(order, primary, "migrate", {"name": name, "files": MIGRATION, "accept_history": True})
 
         order(primary, "create", {"name": "template"})
         for sql in (TABLE, FILL, *TABLES):

@@ -238,7 +238,7 @@ class Bench:
         folder.mkdir()
         (folder / "0001_mark.sql").write_text(MIGRATION)
         primary, entry, _ = self.trio.wait_well()
-        arguments = ("db", "migrate", str(folder), "--database=d*", f"--url={entry.url}")
+        arguments = ("db", "migrate", str(folder), "--accept-history", "--database=d*", f"--url={entry.url}")
         sample = random.sample(names(0, count), min(count, 30))
 
         def reach(share: float, process: subprocess.Popen[bytes]) -> None:

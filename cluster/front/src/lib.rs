@@ -59,6 +59,7 @@ use axum::routing::{any, get, post};
 use axum::{Extension, Router};
 use tidegate_access::auth::Who;
 use tidegate_engine::ErrorCode;
+use tidegate_engine::activity::Protocol;
 use tidegate_engine::session::SessionState;
 use tidegate_engine::threads::idempotency;
 use tidegate_engine::{Engine, Seq};
@@ -69,7 +70,7 @@ use tidegate_node::mounted::EngineSlot;
 use tidegate_node::status::StatusReceiver;
 use tokio_util::sync::CancellationToken;
 
-use crate::session::{Forwarder, Session};
+use crate::session::{Claim, Forwarder, Session};
 use authentication::{Anybody, Authentication};
 use body::BodyBudget;
 use error::WireError;
@@ -129,6 +130,11 @@ impl Frontend {
     pub fn open_stream(&self, who: &Who) -> Result<Stream, WireError> {
         let session = self.open_session(who)?;
         Ok(stream_in(session, who))
+    }
+
+    /// Returns a new prefix for a temporary table of a MySQL connection.
+    pub fn claim_temporary(&self) -> Result<Claim, WireError> {
+        Claim::new(self.forwarder.as_deref(), Protocol::Mysql)
     }
 
     /// A new session with the rights of this client.

@@ -23,7 +23,6 @@ use tidegate_node::mounted::EngineSlot;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::{Forwarder, Session};
-use crate::Frontend;
 use crate::error::WireError;
 
 /// Tables and indexes of one stream.
@@ -46,7 +45,7 @@ pub struct Claim {
 }
 
 impl Claim {
-    fn new(way: Option<&Forwarder>, protocol: Protocol) -> Result<Self, WireError> {
+    pub(crate) fn new(way: Option<&Forwarder>, protocol: Protocol) -> Result<Self, WireError> {
         let nonce = getrandom::u64().map_err(|error| {
             WireError::new(
                 ErrorCode::Error,
@@ -72,13 +71,6 @@ impl Drop for Claim {
     fn drop(&mut self) {
         let own = (self.database.take(), std::mem::take(&mut self.prefix));
         CLAIMS.lock().remove(&own);
-    }
-}
-
-impl Frontend {
-    /// Returns a new prefix for a temporary table of a MySQL connection.
-    pub fn claim_temporary(&self) -> Result<Claim, WireError> {
-        Claim::new(self.forwarder.as_deref(), Protocol::Mysql)
     }
 }
 

@@ -313,6 +313,7 @@ impl Customer {
             "db",
             "migrate",
             &self.migrations,
+            "--accept-history",
             "--database",
             &name,
             "--url",
