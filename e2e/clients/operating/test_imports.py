@@ -66,7 +66,7 @@ class Imports(unittest.TestCase):
             self.assertNotIn(kind, ("codes", "zip codes"))
             self.assertEqual(len(set(written)), len(set(shown)), (written, shown))
         if kind == "thousands":
-            self.assertFalse(separator == ";" or declared == "INT", (written, shown))
+            self.assertFalse(separator != "," or declared == "INT", (written, shown))
 
     def compare(self, seed):
         random, table = Random(seed), f"t{seed}"

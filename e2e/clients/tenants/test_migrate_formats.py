@@ -46,6 +46,32 @@ class Formats(MigrationCase):
         self.migrate(files | {"5.sql": ADD}, "--format=plain")
         self.assertEqual(self.books(), 7)
 
+    def test_a_copy_of_a_file_does_not_run(self):
+        for files, copy in ((prisma(ADD), "20250102030405_x 2/migration.sql"), ({"2_add.sql": ADD}, "4_add.sql")):
+            self.begin_migrated(BOOKS)
+            self.migrate(files)
+            self.assertIn("is a copy of", self.migrate(files | {copy: ADD}, code=1))
+            self.assertEqual(self.books(), 3)
+            self.migrate(files | {copy: ADD}, f"--plain-file={copy}")
+            self.assertEqual(self.books(), 4)
+
+    def test_no_numbered_file_is_passed_over_or_run_by_a_guess(self):
+        self.begin_migrated(BOOKS)
+        plain, marked = {"1_a.up.sql": ADD}, {"1_a.sql": dbmate(ADD)}
+        for files, other in ((plain, "2_b.up.fizz"), (plain, "2_b"), (marked, "2_b.js"), (prisma(ADD), "20260102030405_y/up.sql")):
+            self.assertIn(f"{other} would be passed over", self.migrate(files | {other: ADD}, code=3))
+        self.assertIn("one dialect", self.migrate(plain | {"2_b.postgres.up.sql": ADD}, code=1))
+        self.migrate(plain | {"2_orders.undo.up.sql": ADD, "2_orders.undo.down.sql": "DELETE FROM book", "3_notes.md": ""})
+        self.assertEqual(self.books(), 4)
+
+    def test_a_version_of_golang_migrate_that_no_file_has_is_refused(self):
+        self.begin(f"{BOOKS} CREATE TABLE schema_migrations AS SELECT 20240103120000 version, 0 dirty")
+        files = {"1_a.up.sql": BOOKS, "2_b.up.sql": ADD}
+        self.assertIn("which no file has", self.migrate(files, code=1))
+        self.cluster.sql(self.name, "UPDATE schema_migrations SET version = 1")
+        self.migrate(files)
+        self.assertEqual(self.books(), 3)
+
     def test_a_tool_chooses_its_files(self):
         for files in ({"1_revert_a.sql": dbmate(ADD)}, {"1-a.sql": f"-- Up\n{ADD}\n-- Down\nDROP TABLE book"}, prisma(ADD)):
             self.begin_migrated(BOOKS)

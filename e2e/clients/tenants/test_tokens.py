@@ -110,6 +110,7 @@ class Tokens(unittest.TestCase):
             migrate = ("db", "migrate", str(c.directory), "--output=json")
             report = json.loads(c.command(*migrate))
             self.assertEqual((report["migrated"], report["suspended"]), (1, ["shop"]))
+            c.command(*migrate, "--database=shop", code=1)
             c.command("db", "resume", "shop")
             report = json.loads(c.command(*migrate))
             self.assertEqual((report["migrated"], report["suspended"]), (1, []))

@@ -225,6 +225,8 @@ impl Sweep {
                 continue;
             }
             if listed.is_suspended && self.skips_suspended && !self.is_template(&name) {
+                // A pattern asks for whatever can be reached, but a name asks for this database.
+                report.has_definite_failure |= self.database.contains(&name);
                 report.suspended.insert(name);
             } else {
                 queues

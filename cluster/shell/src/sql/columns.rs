@@ -7,6 +7,9 @@
 /// The types that a new column may have, the strictest first.
 const TYPES: [&str; 3] = ["INTEGER", "REAL", "TEXT"];
 
+/// These stand between the thousands of a number with a decimal comma.
+const GROUPING: [char; 4] = ['.', ' ', '\u{a0}', '\u{202f}'];
+
 /// A column that a file fills.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Column {
@@ -162,8 +165,8 @@ pub fn with_decimal_point(text: &str) -> Option<String> {
         Some(whole) => ("-", whole),
         None => ("", whole),
     };
-    let groups: Vec<&str> = whole.split(['.', ' ', '\u{a0}', '\u{202f}']).collect();
-    let is_grouped = groups.len() == 1 || groups[0].len() < 4;
+    let groups: Vec<&str> = whole.split(GROUPING).collect();
+    let is_grouped = groups.len() == 1 || groups[0].len() < 4 && !groups[0].starts_with('0');
     let are_full = groups[1..].iter().all(|group| group.len() == 3);
     let are_digits = groups.iter().chain([&fraction]).all(|part| {
         let mut digits = part.bytes();
@@ -174,6 +177,11 @@ pub fn with_decimal_point(text: &str) -> Option<String> {
         true => format!("{sign}{whole}.{fraction}"),
         false => format!("{sign}{whole}"),
     })
+}
+
+/// Returns whether a text has several groups and no fraction, as an IP address or a telephone number has.
+pub fn may_be_code(text: &str) -> bool {
+    !text.contains(',') && text.trim().matches(GROUPING).count() > 1
 }
 
 /// True for what a column of numbers keeps as one, with all its digits.
@@ -356,6 +364,7 @@ mod tests {
             ("1\u{a0}234", Some("1234")),
             ("7", Some("7")),
             ("31.12.2024", None),
+            ("0.125", None),
             ("1,234.5", None),
             ("1,", None),
         ] {

@@ -9,7 +9,7 @@ use clap::Args;
 use tidegate_engine::Value;
 use tidegate_engine::names::same;
 
-use super::columns::{Column, Seen, is_number, with_decimal_point};
+use super::columns::{Column, Seen, is_number, may_be_code, with_decimal_point};
 use super::csv::{Complaint, Dialect, Record, Records, after_line_end};
 use super::header::header_of;
 use super::separator;
@@ -204,15 +204,25 @@ impl<'a> Sheet<'a> {
         let mut seen = vec![Seen::default(); header.len()];
         self.columns = header.iter().map(|name| Column::new(name, "")).collect();
         self.look_for_title(line)?;
+        // A column whose values may all be codes is read as it is written.
+        let mut has_amounts = vec![false; header.len()];
+        for record in self.records.clone().map_while(Result::ok) {
+            for (has, field) in has_amounts.iter_mut().zip(record.fields) {
+                *has |=
+                    (self.text(field)).is_some_and(|it| !it.trim().is_empty() && !may_be_code(&it));
+            }
+        }
         for record in self.records.clone() {
             let record = record?;
             if record.is_blank() {
                 continue;
             }
             self.check(&record)?;
-            for (seen, field) in seen.iter_mut().zip(record.fields) {
-                if let Some(text) = self.text(field) {
-                    seen.add(record.line, &self.number(&text));
+            for (at, field) in record.fields.into_iter().take(header.len()).enumerate() {
+                match self.text(field) {
+                    Some(text) if has_amounts[at] => seen[at].add(record.line, &self.number(&text)),
+                    Some(text) => seen[at].add(record.line, &text),
+                    None => {}
                 }
             }
         }
@@ -326,10 +336,7 @@ impl<'a> Sheet<'a> {
 
     /// Returns whether the point in a column's `1.250` may make thousands. No other column says anything about that.
     fn may_group(&self, at: usize) -> bool {
-        let is_suspect = match self.records.dialect.separator {
-            ';' => true,
-            _ => self.columns[at].is_integer(),
-        };
+        let is_suspect = self.records.dialect.separator != ',' || self.columns[at].is_integer();
         is_suspect && self.form.decimal.is_none() && self.has_fractions.get(at) != Some(&true)
     }
 
@@ -589,6 +596,14 @@ mod tests {
             let refused = read(text, "", &KNOWN).expect_err("a text decides nothing");
             assert!(refused.contains("--decimal"), "{refused}");
         }
+    }
+
+    #[test]
+    fn a_decimal_comma_makes_no_number_of_a_code() {
+        let text = "ip;v;people\n192.168.100.200;0.125;1.234.567\n192.168.100.201;2,5;12.000\n";
+        let rows = read(text, "--decimal ,", &[]).map(|rows| rows[1].clone());
+        assert_eq!(rows, Ok("192.168.100.200|0.125|1234567".into()));
+        read("id\tprice\n1\t1.250\n2\t980\n", "", &KNOWN).expect_err("1250 or 1.25");
     }
 
     #[test]

@@ -248,7 +248,7 @@ fn share_a_word(one: &str, other: &str) -> bool {
 }
 
 /// Tells whether two names are equal after their versions.
-fn is_titled_alike(one: &str, other: &str) -> bool {
+pub(super) fn is_titled_alike(one: &str, other: &str) -> bool {
     let title = |name: &str| {
         let rest = name
             .trim_start_matches(['V', 'v'])

@@ -271,6 +271,25 @@ impl History {
         Ok(())
     }
 
+    /// Fails if files count as applied only because they precede a version that no file has, as after a renumbering.
+    pub fn check_golang_version(&self, files: &[File]) -> Result<()> {
+        let Some(version) = self.golang else {
+            return Ok(());
+        };
+        let is_assumed =
+            |it: &&File| it.number().is_some_and(|it| it < version) && self.record(it).is_none();
+        match files.iter().rfind(is_assumed) {
+            Some(file) if files.iter().all(|it| it.number() != Some(version)) => {
+                Err(refused(format!(
+                    "schema_migrations has version {version}, which no file has, so `{}` may not have run: put that file \
+                 back, or set `version` there to that of the last file whose changes the database has",
+                    file.name
+                )))
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// Drizzle before 1.0 passes over a file that is older than its last record, even if it never ran.
     fn is_applied_by_time(&self, file: &File) -> Result<bool> {
         let Some(time) = file.drizzle_time else {

@@ -7,7 +7,7 @@ use tidegate_engine::statement_gate::Limits;
 use super::agreement::{Agreement, WAYS_OUT, check_order};
 use super::file::{File, Plan};
 use super::history::History;
-use super::naming::check_naming;
+use super::naming::{check_copies, check_naming};
 use super::resume::Resumption;
 use super::{Order, Result, about, refused};
 
@@ -76,6 +76,10 @@ impl<'a> Survey<'a> {
         }
         if order.format == Some(Format::Plain) {
             check_naming(&order.files, &applied, &pending)?;
+        }
+        if order.format.is_some() {
+            history.check_golang_version(&order.files)?;
+            check_copies(order.format, &applied, &pending)?;
         }
         for file in pending {
             let task = Task::of(file, order, history, limits);

@@ -94,8 +94,8 @@ impl Folder {
         for file in &files {
             reader.paths.remove(&file.path);
         }
-        if format == Format::Plain && told.is_none() {
-            reader.check_rest()?;
+        if told.is_none() {
+            reader.check_rest(format)?;
         }
         Ok(Self {
             format,
@@ -167,13 +167,26 @@ impl Reader<'_> {
         Ok(())
     }
 
-    /// Fails if a plain folder has files that its own tool may run or obey, and that would be passed over.
-    fn check_rest(&self) -> Result<(), Failure> {
-        let nested = self.paths.iter().filter(|it| it.contains('/'));
+    /// Fails if the folder has files that may be meant to run or to be obeyed, and that would be passed over.
+    fn check_rest(&self, format: Format) -> Result<(), Failure> {
+        let flag = match format {
+            Format::Plain => "plain",
+            Format::Dbmate => "dbmate",
+            Format::Drizzle => "drizzle",
+            Format::Prisma => "prisma",
+            Format::NpmSqlite => "npm-sqlite",
+        };
+        // Users of Prisma and Drizzle keep a down.sql beside a migration.sql.
+        let has_migration = |folder: &str| {
+            matches!(format, Format::Prisma | Format::Drizzle)
+                && self.dir.join(folder).join("migration.sql").exists()
+        };
+        let nested = (self.paths.iter())
+            .filter(|it| it.split_once('/').is_some_and(|it| !has_migration(it.0)));
         match nested.chain(&self.foreign).next() {
             Some(path) => Err(self.wrong(&format!(
                 "{path} would be passed over, although the folder's tool may run or obey it: move it, run that tool with \
-                 `tidegate db each`, or pass --format plain to skip it"
+                 `tidegate db each`, or pass --format {flag} to skip it"
             ))),
             None => Ok(()),
         }

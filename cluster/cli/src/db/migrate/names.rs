@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use tidegate_databases::migration_text::{UNDO_WORDS, version_of};
+use tidegate_databases::migration_text::{UNDO_WORDS, digits_of, version_of};
 use time::OffsetDateTime;
 use time::format_description::well_known::Iso8601;
 
@@ -17,7 +17,14 @@ pub(super) fn is_undo(stem: &str, stems: &BTreeSet<String>) -> bool {
                 .iter()
                 .any(|end| stems.contains(&format!("{base}{end}")))
     });
-    is_flyway || has_twin || stem.split('.').any(|it| UNDO_WORDS.contains(&it))
+    // Postgrator has the direction after the number, and golang-migrate at the end. The title then says nothing.
+    let has_word = match stem.split('.').nth(1) {
+        Some("undo") if stem[digits_of(stem).len()..].starts_with(".undo") => true,
+        _ if stem.ends_with(".up") => false,
+        Some("do") => false,
+        _ => stem.split('.').any(|it| UNDO_WORDS.contains(&it)),
+    };
+    is_flyway || has_twin || has_word
 }
 
 pub(super) fn may_be_undo(stem: &str) -> bool {
@@ -28,11 +35,12 @@ pub(super) fn may_be_undo(stem: &str) -> bool {
     ends[1] != Some("up") && ends.iter().flatten().any(|it| UNDO_WORDS.contains(it))
 }
 
-/// Tells whether a file that is not SQL holds settings of a migration, or is one in another language.
+/// Tells whether a file that is not SQL holds settings of a migration, or may be one in another language.
 pub(super) fn is_for_a_tool(name: &str) -> bool {
-    const LANGUAGES: &str = "py js mjs cjs ts go java kt rb php sh xml yaml yml";
-    let (stem, ending) = name.rsplit_once('.').unwrap_or_default();
-    ending == "conf" || !version_of(stem).is_empty() && LANGUAGES.split(' ').any(|it| it == ending)
+    const NOT_RUN: &str = "md txt json pdf png svg log bak orig pyc";
+    let (stem, ending) = name.rsplit_once('.').unwrap_or((name, ""));
+    let is_inert = ending.ends_with('~') || NOT_RUN.split(' ').any(|it| it == ending);
+    ending == "conf" || !version_of(stem).is_empty() && !is_inert
 }
 
 /// Drizzle begins the name of a folder with the time in UTC.
