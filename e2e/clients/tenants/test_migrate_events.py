@@ -17,8 +17,10 @@ WAITING = "CREATE TABLE t (v INT); SELECT GET_LOCK(DATABASE(), 100); INSERT INTO
 @contextmanager
 def held_at(c, name, *flags):
     """Runs `db migrate`, which waits in the middle of this database's file until the block ends."""
-    (c.directory / "1.sql").write_text(WAITING)
-    command = ("db", "migrate", str(c.directory), "--dialect=mysql", "--jobs=1", "--output=json", *flags)
+    folder = c.directory / "migrations"
+    folder.mkdir(exist_ok=True)
+    (folder / "1.sql").write_text(WAITING)
+    command = ("db", "migrate", str(folder), "--dialect=mysql", "--jobs=1", "--output=json", *flags)
     report = {}
 
     def is_waiting():

@@ -29,7 +29,7 @@ class Histories(MigrationCase):
         self.assertIn("--baseline", self.migrate(files, code=1))
         self.assertIn("is not among", self.migrate(files, "--baseline=0", code=3))
         self.migrate(files, "--baseline=0_base.sql")
-        self.migrate(files | {"2_more.sql": MORE})
+        self.migrate(files | {"2_again.sql": MORE})
         self.assertEqual(self.values("SELECT x FROM a"), ["502"])
 
     def test_old_files_may_go_and_are_named(self):
