@@ -3,7 +3,7 @@
 //! A mirror has two. The first holds its base as one transaction, which replaces whatever the client had, and the second
 //! its write-ahead log. Those of earlier mirrors appear to have ended.
 //!
-//! A new file begins with the newest pages, and frames carry only those. So a new client gets no row that was deleted.
+//! A new file begins with the newest pages, and the frames that precede it carry only those. So a new client gets no row that was deleted.
 
 use std::sync::Arc;
 
@@ -59,7 +59,7 @@ pub(crate) async fn export(keeper: &Arc<Keeper>, generation: u32) -> Result<Resp
     };
     Download {
         opening: Vec::new(),
-        pages: state.newest(None),
+        pages: state.export(),
         head: |_, _| {},
         files: state.files,
         is_chunked: false,

@@ -41,8 +41,17 @@ struct Log {
     frames: Vec<Frame>,
     /// The frames in the mirror's log and in its twin's.
     counts: [u32; 2],
+    /// There were so many frames when a new client last took the file.
+    exported: u32,
     /// It also covers the checksums of the base.
     memory: Reservation,
+}
+
+/// Returns the last version of each page, by its number.
+fn newest_of(pages: &[Page]) -> BTreeMap<u32, Page> {
+    let mut newest = BTreeMap::new();
+    newest.extend(pages.iter().map(|it| (it.number, *it)));
+    newest
 }
 
 /// One version of a page.
@@ -203,23 +212,33 @@ impl State {
         })
     }
 
-    /// The frames behind `after` as one transaction. Each has the newest version of its page, so that none shows a row
-    /// that is gone.
+    /// Returns the pages of a new client's file, and notes that the frames so far are older than that client.
+    pub fn export(&self) -> Vec<Page> {
+        let pages = self.newest(None);
+        let mut log = self.files.log.lock();
+        log.exported = log.exported.max(self.frames);
+        pages
+    }
+
+    /// The frames behind `after`.
+    ///
+    /// A new client asks for all of them. Those that are older than its file form one transaction, and have the pages of
+    /// that file, so that none shows a row that was gone. The others must never change, because a client that was killed
+    /// before it noted their number compares them with those that it has stored.
     pub fn log(&self, after: u32) -> Vec<Page> {
-        let (written, log) = (self.written(after), self.files.log.lock());
-        let rest = log
-            .frames
-            .get(after as usize..self.frames as usize)
-            .unwrap_or_default();
-        let page = |(it, before): (&Frame, u32)| Page {
-            commit: if before + 1 == self.frames {
-                it.commit
-            } else {
-                0
-            },
-            ..written[&it.number]
-        };
-        rest.iter().zip(after..self.frames).map(page).collect()
+        let exported = self.files.log.lock().exported.min(self.frames);
+        let older = if after == 0 { exported } else { after };
+        let mut pages = self.between(after, older);
+        let newest = newest_of(&pages);
+        for page in &mut pages {
+            let commit = if page.frame == older { page.commit } else { 0 };
+            *page = Page {
+                commit,
+                ..newest[&page.number]
+            };
+        }
+        pages.extend(self.between(older, self.frames));
+        pages
     }
 
     /// Returns whether [`Self::log`] can have given these pages, with their numbers, for the frames behind `after`.
@@ -248,31 +267,21 @@ impl State {
         })
     }
 
-    /// The newest version of each page that was written behind this frame, by its number.
-    fn written(&self, after: u32) -> BTreeMap<u32, Page> {
+    /// The frames behind `after`, up to `last`, as they were written.
+    fn between(&self, after: u32, last: u32) -> Vec<Page> {
         let log = self.files.log.lock();
-        let rest = log
-            .frames
-            .get(after as usize..self.frames as usize)
-            .unwrap_or_default();
+        let frames = log.frames.get(after as usize..last as usize);
         let page = |(it, before): (&Frame, u32)| Page {
             number: it.number,
             frame: before + 1,
             commit: it.commit,
         };
-        let mut newest = BTreeMap::new();
-        newest.extend(
-            rest.iter()
-                .zip(after..self.frames)
-                .map(page)
-                .map(|it| (it.number, it)),
-        );
-        newest
+        Vec::from_iter(frames.into_iter().flatten().zip(after..last).map(page))
     }
 
     /// The newest version of each page that was written behind this frame, or of all pages.
     pub fn newest(&self, after: Option<u32>) -> Vec<Page> {
-        let written = self.written(after.unwrap_or(0));
+        let written = newest_of(&self.between(after.unwrap_or(0), self.frames));
         let page = |number| {
             written.get(&number).copied().unwrap_or(Page {
                 number,
