@@ -51,10 +51,10 @@ class Cluster(Shards):
         return ran.stdout + (ran.stderr if code else "")
 
     def restore(self, data: Path, *flags: str) -> None:
-        """Restores the archive. Digests are taken at a limited pace, so the last state may have none."""
+        """Restores the archive. The last state may have no digests, and the archive may end before `--at`."""
         words = [DAEMON, "restore", str(self.archive), f"--data-dir={data}", *flags]
         ran = subprocess.run(words, capture_output=True, text=True, check=False, timeout=120)
-        assert ran.returncode == (2 if "no digests" in ran.stdout + ran.stderr else 0), ran
+        assert ran.returncode == (2 if "no digests" in ran.stdout + ran.stderr or flags and "archive ends" in ran.stderr else 0), ran
 
     def command(self, *arguments: str, at: Node | None = None, code: int = 0) -> str:
         return self.run(*arguments, f"--url={(at or self.primary()).url}", code=code)
