@@ -50,7 +50,7 @@ BODIES = {
     "set_database": {"name": "far", "size_limit": None},
     "set_database_access": {"name": "far", "access": "full"},
     "set_namespace_config": {"block_reads": False, "block_writes": False},
-    "migrate_database": {"name": "far", "files": [{"name": "1", "sql": "CREATE TABLE migrated (a)"}]},
+    "migrate_database": {"name": "far", "files": [{"name": "1", "sql": "CREATE TABLE migrated (a)"}], "accept_history": True},
     "revoke_tokens": {"name": "far", "label": "absent"},
     "confirm_tokens": {"name": "far"},
     "move_database": {"name": "far", "to": "s2"},

@@ -106,7 +106,7 @@ class Commands:
         says(f"db import {name} large")
         says(f"db fork {name} {name}_twin")
         says(f"db create {name}_empty")
-        says(f"db migrate migrations --database '{name}*'", "3 migrated")
+        says(f"db migrate migrations --accept-history --database '{name}*'", "3 migrated")
         says(f"db drop {name}_twin")
         says(f"db restore {name}_twin")
         query = "SELECT length(a) FROM t LEFT JOIN u USING (a)"

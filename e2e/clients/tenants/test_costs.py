@@ -76,7 +76,7 @@ def sign_up(cluster, name):
 
 
 def migrate(cluster, name, status=200):
-    return cluster.admin("databases/migrate", {"name": name, "files": FILES}, status=status)
+    return cluster.admin("databases/migrate", {"name": name, "files": FILES, "accept_history": True}, status=status)
 
 
 def wakings(pid):
