@@ -80,7 +80,7 @@ class Commands:
         says(f"backfill --rows 1 -c \"UPDATE {name} SET a = 'of_{name}'\"")
         says("changes --rows --since start --once", f"of_{name}")
         says("backup", "backed up")
-        says(f"backup --file {name}.db", "proven equal")
+        says(f"backup --database default --file {name}.db", "proven equal")
         says(f"backup --to {name}")
         says(f"sql -c 'DROP TABLE {name}'")
         says(f"restore {name} --table {name} --into {self.proxy.url}")

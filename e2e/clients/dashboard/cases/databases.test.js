@@ -79,7 +79,7 @@ test("the list shows access, migration and usage", async (t) => {
   const [url, folder] = [`--url=unix:${n1.dir}/local.sock`, join(cluster.dir, "migrations")];
   mkdirSync(folder);
   writeFileSync(join(folder, "0001_tags.sql"), "CREATE TABLE tags (v);");
-  await tidegate("db", "migrate", folder, "--database=blog", url);
+  await tidegate("db", "migrate", folder, "--accept-history", "--database=blog", url);
   await tidegate("db", "suspend", "blog", "--read-only", url);
   const page = await signedIn(t, admin);
   await goTo(page, "Databases");
