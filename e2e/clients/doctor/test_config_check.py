@@ -40,8 +40,8 @@ class ConfigCheck(unittest.TestCase):
             with self.subTest(words):
                 self.configure(settings)
                 self.assertIn(words, self.exits(3, "serve --config t.toml"))
-                self.assertIn(words, self.exits(1, CHECK, TIDEGATE_CHECK_STRICT="true"))
-                self.exits(lenient, CHECK)
+                self.assertIn(words, self.exits(1, CHECK))
+                self.exits(lenient, CHECK, TIDEGATE_CHECK_STRICT="false")
 
     def test_a_pending_file_excuses_no_other(self) -> None:
         later = {"tls.client_cert": "later/cert", "tls.client_key": "key"}

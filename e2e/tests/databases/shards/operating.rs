@@ -165,6 +165,6 @@ async fn a_held_up_move_and_a_silent_shard_are_reported() -> Result<()> {
     says(url, "converge", 2, &["s1 s1", "s2 – * inconclusive"]).await?;
     says(url, "converge --local", 0, &[]).await?;
     says(url, "status", 1, &["s2 silent"]).await?;
-    says(url, "db list", 0, &["shop s1", "s2 does not answer"]).await?;
+    says(url, "db list", 2, &["shop s1", "s2 does not answer"]).await?;
     Ok(())
 }
