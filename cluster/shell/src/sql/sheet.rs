@@ -530,8 +530,8 @@ mod tests {
             (
                 "Goods of May,\n,\nid,name\n1,Ada\n",
                 &words[..],
-                3,
-                "--skip 2",
+                1,
+                "skip it with --skip",
             ),
             ("Goods,,May\nid,name,price\n", &[][..], 1, "--skip"),
             (
@@ -587,7 +587,10 @@ mod tests {
     fn points_between_semicolons_may_be_thousands() {
         let text = "id;price\n1;1.200\n2;950\n";
         let price = |arguments| read(text, arguments, &[]).map(|rows| rows[1].clone());
-        price("").expect_err("1200 or 1.2");
+        read(text, "", &KNOWN).expect_err("1200 or 1.2");
+        read("id;price\n1;1.234\n2;950\n", "", &[]).expect_err("1234 or 1.234");
+        let kept = read(text, "", &[]).map(|rows| rows[0].clone());
+        assert_eq!(kept, Ok("id INTEGER|price TEXT".into()));
         assert_eq!(price("--decimal ,"), Ok("1|1200".into()));
         assert_eq!(price("--decimal ."), Ok("1|1.200".into()));
         let rows = read("id;price\n1;1.200\n2;9.5\n", "", &KNOWN);
