@@ -215,11 +215,19 @@ async fn wait_writes(node: &mut Node, writes: bool) -> Result<()> {
     .await
 }
 
-/// Runs a restore. On a busy machine there may be no digests of the last second.
+/// Runs a restore. It may end with code 2 if it names the cause: a busy machine has no digests of the last second, and some
+/// tests ask for a time past the archive's end, or for a state that the archive doubts.
 async fn restore(words: &[&str]) -> Result<()> {
     let (code, said) = tidegate(words, DEADLINE).await?;
+    let causes = [
+        "unproven",
+        "the archive ends",
+        "archive_ahead",
+        "unaccepted_edit",
+        "rows_in_doubt",
+    ];
     ensure!(
-        code == 0 || code == 2 && said.contains("unproven"),
+        code == 0 || code == 2 && causes.iter().any(|it| said.contains(it)),
         "{words:?}: {code}: {said}"
     );
     Ok(())
