@@ -21,6 +21,8 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from harness.hrana import CLOSE, Client, execute
 from harness.ports import HOST
 from harness.sizes import count, repeat, seeds, sized
+from harness.waiting import wait_for
+from test_erase import erase, moment
 from test_tokens import encoded, signed
 
 NAMES = ("acme", "acme2", "blue")
@@ -48,13 +50,13 @@ class Customer:
 
 
 class Story:
-    def __init__(self, seed, stack):
+    def __init__(self, seed, stack, *more):
         self.random, self.stack, self.key = Random(seed), stack, Ed25519PrivateKey.generate()
         files = Path(stack.enter_context(tempfile.TemporaryDirectory()))
         (files / "key").write_text(encoded(self.key.public_key().public_bytes_raw()))
         self.socket = str(files / "mysql")
         flags = f"--jwt-key-file={files}/key", "--sync-enabled=true", f"--mysql-socket={self.socket}"
-        self.c = stack.enter_context(tenancy.node(*flags, tokens=True, archive=True))
+        self.c = stack.enter_context(tenancy.node(*flags, *more, tokens=True, archive=True))
         self.node = self.c.primary()
         self.customers, self.owners, self.dropped = [], {}, {}
         self.steps, self.leaks, self.served = [], set(), Counter()
@@ -226,6 +228,36 @@ class Leaks(unittest.TestCase):
                 count("own rows served", story.served.total())
                 self.assertEqual(sorted(story.leaks), [], story.steps)
                 self.assertEqual([way for way, times in story.served.items() if way and not times], [], story.steps)
+
+    def test_an_erased_customer_does_not_reach_the_next_one(self):
+        with ExitStack() as stack:
+            story = Story(1, stack, "--databases-keep-dropped=1s")
+            story.sign_up("acme")
+            story.drop("acme")
+            erase(story.c, name="acme")
+            wait_for("the row to go", lambda: "acme" not in str(story.c.admin("databases")))
+            # The primary forgets a row some time after it has left the list.
+            time.sleep(5)
+            story.sign_up("acme")
+            story.probe()
+            self.assertEqual(story.leaks, set())
+
+    def test_a_restore_of_an_earlier_customer_ends_the_jwts_of_the_later(self):
+        for is_dropped in False, True:
+            with self.subTest(is_dropped), ExitStack() as stack:
+                story = Story(1, stack)
+                story.sign_up("acme")
+                before = moment()
+                story.drop("acme")
+                story.sign_up("acme")
+                later = story.customers[-1].credentials[1]
+                story.c.sql("acme", "SELECT 1", token=later.token)
+                story.c.command("db", "token", "revoke", "acme", "--all")
+                if is_dropped:
+                    story.drop("acme")
+                story.c.command("db", "restore", "acme", f"--at={before}")
+                self.assertEqual(story.c.sql("acme", "SELECT v FROM t"), [(story.customers[0].planted,)])
+                self.assertEqual(story.c.execute("acme", "SELECT v FROM t", token=later.token).status, 401)
 
     def test_a_name_is_not_signed_up_again_while_a_token_of_the_file_names_it(self):
         with tenancy.node(tokens=True) as c:

@@ -119,7 +119,8 @@ impl Lifecycle {
 
     fn had_owner(&self, name: &Name) -> bool {
         let view = self.host.view();
-        view.rows_named(name).any(|row| row.created_ms.is_some())
+        // The row of an erased database is forgotten, and its erasure is not.
+        last_named(&view, name).is_some() || view.erasures.values().any(|it| it.name == *name)
     }
 
     /// Fails if a former owner of the name has a token in the tokens file. Only the operator can revoke that.
@@ -204,7 +205,11 @@ impl Lifecycle {
             origin.map_or_else(Id::random, Id::descendant)?,
             self.host.parts().config.databases.max,
         );
-        let ends_jwts = !keeps_owner && origin.is_none() && self.may_have_jwts(&name);
+        let last = last_named(&self.host.view(), &name).map(|row| row.id);
+        let restores_last = origin
+            .zip(last)
+            .is_some_and(|(it, last)| it.shares_lineage(last));
+        let ends_jwts = !keeps_owner && !restores_last && self.may_have_jwts(&name);
         let _building = Building::begin(&self.local, id)?;
         let sync = last_named(&self.host.view(), &name).and_then(|row| row.sync);
         let row = Row {
