@@ -100,6 +100,14 @@ class Imports(unittest.TestCase):
             self.check_column(kind, declared, separator, [it[at] for it in rows], [it[at] for it in shown])
         return "compared"
 
+    def test_rows_that_the_table_ignores_are_counted(self):
+        self.shell("CREATE TABLE once (k UNIQUE ON CONFLICT IGNORE)")
+        file = self.node.directory / "once.csv"
+        file.write_text("k\na\na\nb\n")
+        code, out, said = self.shell(f".import {file} once")
+        self.assertEqual(code, 0, said)
+        self.assertIn("1 of the rows added nothing", out + said)
+
     def test_a_file_is_stored_as_it_is_written_or_refused(self):
         outcomes = Counter()
         for seed in seeds(1, sized(40, 300, 3000)):

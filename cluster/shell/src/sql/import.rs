@@ -81,15 +81,23 @@ impl Shell {
             vec!["?"; names.len()].join(", ")
         );
         let mut rows = 0;
+        let mut ignored = 0;
         loop {
             let calls = calls(sheet, &insert);
             let (lines, calls) = calls.map_err(|complaint| args.complain(&complaint))?;
             if calls.is_empty() {
+                sheet.remarks.extend((ignored > 0).then(|| {
+                    format!(
+                        "{ignored} of the rows added nothing to {}, because of its ON CONFLICT clause or a trigger",
+                        args.table
+                    )
+                }));
                 return Ok(rows);
             }
             let answers = self.client.execute_all(&calls).await;
             let done = answers.answers.len();
             rows += done;
+            ignored += answers.answers.iter().filter(|it| it.changes == 0).count();
             match answers.failure {
                 Some(Refusal::Sql { message, code }) => {
                     let help = help(&message, &sheet.columns);

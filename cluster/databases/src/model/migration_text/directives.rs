@@ -32,12 +32,12 @@ fn is_directive(comment: &str) -> bool {
     names_tool || BEGINNINGS.iter().any(|it| body.starts_with(it))
 }
 
-/// Returns the first `${name}` or `{{ name }}` outside the comments.
+/// Returns the first `${name}`, `{{ name }}` or DbUp's `'$name$'` outside the comments.
 pub fn placeholder(sql: &str, is_mysql: bool) -> Option<String> {
     let code = pieces(sql, is_mysql).filter(|(kind, _)| *kind != Kind::Comment);
     let code = String::from_iter(code.map(|(_, piece)| piece));
     let is_part = |it: char| it.is_alphanumeric() || "_.:- ".contains(it);
-    [("${", "}"), ("{{", "}}")]
+    [("${", "}"), ("{{", "}}"), ("'$", "$'")]
         .into_iter()
         .find_map(|(open, close)| {
             code.split(open).skip(1).find_map(|rest| {
