@@ -129,7 +129,7 @@ class Schemas(Site):
     def compare_sakila(self, source: int, copy: int) -> None:
         with self.subTest("tidegate compare"):
             addresses = (f"mysql://app@{HOST}:{port}/sakila" for port in (source, copy))
-            self.command(os.environ["TIDEGATE_BIN"], "compare", *addresses)
+            self.command(os.environ["TIDEGATE_BIN"], "compare", "--strict=false", *addresses)
         with MySql(source, database="sakila") as theirs, MySql(copy, database="sakila") as ours:
             for session in theirs, ours:
                 # Without statistics, MariaDB needs minutes for sales_by_store.

@@ -59,10 +59,11 @@ class Definitions(Compared):
         return self.run_command(program, "--no-defaults", f"-h{HOST}", f"-P{port}", "-uapp", *words, given=given)
 
     def warnings(self, source: str, copy: str) -> list[str]:
-        """Only --strict makes a failure of a warning."""
+        """A warning is a failure, or exit code 2 if the command cannot judge the difference."""
         command = [self.primary.command[0], "compare", f"mysql://app@{source}", f"mysql://app@{copy}"]
-        found: list[str] = json.loads(self.run_command(*command, "--output=json"))["warnings"]
-        said = self.run_command(*command, "--strict", code=int(bool(found)))
+        found: list[str] = json.loads(self.run_command(*command, "--strict=false", "--output=json"))["warnings"]
+        is_doubtful = all(any(word in it for word in ("body of", "the check", "one database")) for it in found)
+        said = self.run_command(*command, code=0 if not found else 2 if is_doubtful else 1)
         self.assertEqual("The copy equals the source" in said, not found)
         self.assertIn("Not compared: AUTO_INCREMENT counters", said)
         return found

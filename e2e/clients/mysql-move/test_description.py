@@ -138,7 +138,7 @@ class Makers(OnPair):
         self.addCleanup(self.ours.run, "DROP TABLE j")
         for session in self.ours, theirs:
             session.script("CREATE TABLE j (a INT, d JSON)", """INSERT INTO j VALUES (1, '[1.50, 1e2, "1.0"]')""")
-        command = [self.primary.command[0], "compare"]
+        command = [self.primary.command[0], "compare", "--strict=false"]
         command += [f"mysql://reader@{HOST}:{it.connection.port}/tidegate" for it in (theirs, self.ours)]
         for code, document in enumerate(('[1.50, 1e2, "1.0"]', '[1.50, 1e2, "1.00"]')):
             self.ours.run(f"UPDATE j SET d = '{document}'")

@@ -125,8 +125,8 @@ class Check(unittest.TestCase):
             self.assertIn(cause, self.check(dump, 3))
 
     def test_each_statement_of_each_program_is_tried(self) -> None:
-        self.assertIn("The dump loads", self.check(PROGRAMS, 0))
-        report = json.loads(self.check(PROGRAMS, 1, "--strict", "--output=json"))
+        self.assertIn("The dump loads", self.check(PROGRAMS, 0, "--strict=false"))
+        report = json.loads(self.check(PROGRAMS, 1, "--output=json"))
         lines = enumerate(PROGRAMS.decode().splitlines(), 1)
         expected = [(at, int(line.split("-- ")[1])) for at, line in lines if "-- " in line]
         self.assertEqual([(it["line"], it["code"]) for it in report["warnings"]], expected, report)
@@ -147,13 +147,13 @@ CREATE PROCEDURE careful(a DATETIME) UPDATE t SET at = IFNULL(a, at), maybe = a 
 
     def test_dynamic_sql_is_named_as_untried(self) -> None:
         dump = b"CREATE PROCEDURE p() PREPARE s FROM @text"
-        self.assertIn("was not tried", self.check(dump, 0))
-        self.check(dump, 2, "--strict")
+        self.assertIn("was not tried", self.check(dump, 0, "--strict=false"))
+        self.check(dump, 2)
         self.check(GOOD, 0, "--strict")
 
     def test_a_foreign_key_that_mysql_discards_is_a_warning(self) -> None:
         dump = b"""CREATE TABLE a (id INT PRIMARY KEY, t TEXT) CHARSET latin1;
             CREATE TABLE b (a INT, FOREIGN KEY (a) REFERENCES a (id)) ENGINE = MyISAM"""
-        [warning] = json.loads(self.check(dump, 0, "--output=json"))["warnings"]
+        [warning] = json.loads(self.check(dump, 0, "--strict=false", "--output=json"))["warnings"]
         self.assertEqual((warning["line"], warning["object"]), (2, "table b"))
         self.assertIn("MyISAM", self.check(dump, 1, "--strict"))

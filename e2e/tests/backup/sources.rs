@@ -21,6 +21,7 @@ const PAGE_BYTES: usize = 4096;
 const INDEX: u8 = 0x0a;
 pub const TABLE: u8 = 0x0d;
 pub const SHOP: [&str; 2] = ["--database", "shop"];
+const DEFAULT: [&str; 2] = ["--database", "default"];
 pub const ACCOUNTS: [&str; 2] = [
     "CREATE TABLE account (id INTEGER PRIMARY KEY, login UNIQUE, iban)",
     "INSERT INTO account SELECT value, 'user' || value || 'a', 'DE' || value || 'a' FROM generate_series(1, 999)",
@@ -285,7 +286,7 @@ async fn a_damaged_lone_node_archives_its_log_and_takes_a_base_backup_once_it_is
     }
     ensure!(objects(&folder, "base.json")? == before);
     accept(node, &[]).await?;
-    wait_iban(node, &folder, &[], "DE700c").await?;
+    wait_iban(node, &folder, &DEFAULT, "DE700c").await?;
     let (code, said) = tidegate(&["backup", &url], LIMIT).await?;
     ensure!(code == 1 && said.contains("all but 1"), "{said}");
     accept(node, &SHOP).await?;
@@ -329,7 +330,7 @@ async fn the_archive_follows_a_repair_from_a_replica() -> Result<()> {
     nodes[1].wait_for_rows("to differ", LIMIT, differs).await?;
     let (code, said) = converge(&nodes[0], &["--repair", "--from", "n2"]).await?;
     ensure!(code == 0, "{said}");
-    wait_iban(&mut nodes[1], &folder, &[], "DE700c").await?;
+    wait_iban(&mut nodes[1], &folder, &DEFAULT, "DE700c").await?;
     wait_iban(&mut nodes[1], &folder, &SHOP, "DE700c").await
 }
 
@@ -452,9 +453,9 @@ async fn an_edit_with_sqlite_reaches_the_archive_and_each_listed_second_restores
     restart(node, edit).await?;
     let shop = node.client().in_database("shop");
     shop.execute("INSERT INTO t VALUES (1)", &[]).await.rows()?;
-    wait_iban(node, &folder, &[], "edited").await?;
+    wait_iban(node, &folder, &DEFAULT, "edited").await?;
     wait_iban(node, &folder, &SHOP, "edited").await?;
-    for which in [&[][..], &SHOP] {
+    for which in [&DEFAULT[..], &SHOP] {
         let (_, said) = restored_iban(&folder, which).await?;
         let advice = said.split_once("unaccepted_edit").context("a warning")?.1;
         let at = advice
@@ -482,13 +483,17 @@ async fn an_edit_with_sqlite_reaches_the_archive_and_each_listed_second_restores
     let listed = answer(&["backup", "list", text(&folder)?]).await?;
     let last = &listed[0]["stretches"][0]["to"];
     let second = last["committed_ms"].as_i64().context("a time")? / 1000;
-    let (iban, said) = restored_iban(&folder, &["--at", &format!("@{second}")]).await?;
+    let (iban, said) = restored_iban(
+        &folder,
+        &["--database=default", "--at", &format!("@{second}")],
+    )
+    .await?;
     ensure!(
         iban == "DE700a" && said.contains("has nothing between"),
         "{said}"
     );
     let within = (last["position"].as_u64().context("a position")? + 1).to_string();
-    let refusal = restored_iban(&folder, &["--at", &within])
+    let refusal = restored_iban(&folder, &["--database=default", "--at", &within])
         .await
         .err()
         .context("a gap")?;

@@ -63,16 +63,12 @@ async fn a_time_past_the_end_is_a_warning_in_text_and_in_json() -> Result<()> {
         code == 0 && said.contains("warning: the archive ends at"),
         "{said}"
     );
-    let told = answer(&[
-        "restore",
-        place,
-        "--at",
-        late,
-        "--prove",
-        "--file",
-        text(&dir.path().join("x.db"))?,
-    ])
-    .await?;
+    let file = dir.path().join("x.db");
+    let words = ["restore", place, "--at", late, "--prove", "--output=json"];
+    let (code, said) =
+        tidegate(&[&words[..], &["--file", text(&file)?]].concat(), DEADLINE).await?;
+    ensure!(code == 2, "{said}");
+    let told: Value = serde_json::from_str(&said)?;
     ensure!(
         told["warnings"][0]
             .to_string()

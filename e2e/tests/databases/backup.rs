@@ -158,8 +158,9 @@ async fn a_replica_takes_imports_and_forks() -> Result<()> {
         place.path("a.db")
     ))
     .await?;
-    let said = command(&format!("backup {url} --file {}", place.path("default.db"))).await?;
-    ensure!(said.contains("only `default`"), "{said}");
+    let export = format!("backup {url} --file {}", place.path("default.db"));
+    fails(command(&export).await, "--database default")?;
+    command(&format!("{export} --database default")).await?;
     Ok(())
 }
 

@@ -108,7 +108,7 @@ async fn backup_commands_tell_the_shards_apart() -> Result<()> {
             "{said}"
         );
     }
-    for (file, only) in [("a", ""), ("b", " --database out")] {
+    for (file, only) in [("a", " --database default"), ("b", " --database out")] {
         let said = command(&format!("backup {url} --file {}{only}", place.path(file))).await?;
         ensure!(said.contains("1 table"), "{said}");
     }
