@@ -251,8 +251,8 @@ class Leaks(unittest.TestCase):
                 story.drop("acme")
                 story.sign_up("acme")
                 later = story.customers[-1].credentials[1]
-                story.c.sql("acme", "SELECT 1", token=later.token)
                 story.c.command("db", "token", "revoke", "acme", "--all")
+                self.assertEqual(story.c.sql("acme", "SELECT 1", token=later.token), [("1",)])
                 if is_dropped:
                     story.drop("acme")
                 story.c.command("db", "restore", "acme", f"--at={before}")
