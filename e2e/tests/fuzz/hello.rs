@@ -56,10 +56,15 @@ const DICTIONARY: [&str; 24] = [
     "eyJhbGciOiJub25lIn0",
 ];
 
+/// Returns the signed JWTs: those that may come in, and the last, which is for an audience that the node does not have.
+fn jwts() -> (Vec<String>, String) {
+    let [good @ .., foreign] = SIGNED.map(|(signed, signature)| format!("{signed}.{signature}"));
+    (good.to_vec(), foreign)
+}
+
 /// Everybody who may come in.
 fn known() -> Vec<String> {
-    let signed = SIGNED.map(|(signed, signature)| format!("{signed}.{signature}"));
-    signed.into_iter().chain([TOKEN.to_owned()]).collect()
+    [jwts().0, vec![TOKEN.to_owned()]].concat()
 }
 
 /// Good words, and wrong ones of each shape.
@@ -67,6 +72,7 @@ fn corpus() -> Vec<Vec<u8>> {
     let hello = |jwt: Value| json!({"type": "hello", "jwt": jwt}).to_string();
     let good = known().into_iter().map(|token| hello(json!(token)));
     let wrong = [
+        json!(jwts().1),
         json!(null),
         json!(7),
         json!([TOKEN]),
