@@ -377,6 +377,15 @@ async fn a_majority_whose_log_no_longer_reaches_the_fork_keeps_its_history() -> 
 async fn an_old_disk_and_a_retired_machine_give_way_to_the_real_voters() -> Result<()> {
     let mut site = Site::with_retired_machine().await?;
     site.start(&[N2, N4])?;
+    // The last primary that n2 knows may be n1, whose history must neither answer nor acknowledge for it.
+    let client = site.client(N2);
+    let first_rows = loop {
+        match rows_of(&client).await {
+            Some(rows) => break rows,
+            None => ensure!(site.cluster.nodes[N2].is_running()),
+        }
+    };
+    ensure!(first_rows == FIRST, "n2 has answered with {first_rows:?}");
     site.ends_with((&[N2, N4], FIRST), (&[N1], SECOND)).await?;
     site.wait(N3, &["members"], |said| said.contains("does not list n3"))
         .await?;

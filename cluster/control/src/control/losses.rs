@@ -104,5 +104,10 @@ impl Control {
     /// Lets the followers quarantine for the primary of this epoch, whose own word [`Self::may_follow`] has passed.
     pub(super) fn trust_primary(&self, epoch: u64) {
         self.parts.promise.note_compared(Epoch::new(epoch));
+        self.trusted.send_if_modified(|latest| {
+            let is_later = *latest < epoch;
+            *latest = epoch.max(*latest);
+            is_later
+        });
     }
 }

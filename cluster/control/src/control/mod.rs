@@ -202,6 +202,8 @@ pub struct Control {
     no_primary: watch::Sender<Option<String>>,
     /// A committed epoch and its primary, from the answer to a probe.
     heard: watch::Sender<Option<(u64, MemberId)>>,
+    /// The latest epoch whose primary has shown this run of the process that it is on the same history.
+    trusted: watch::Sender<u64>,
     callers: Mutex<returning::Callers>,
     priority: AtomicU16,
     started_ms: i64,
@@ -327,6 +329,7 @@ impl Control {
             loss_accepted: watch::Sender::new(0),
             no_primary: watch::Sender::new(None),
             heard: watch::Sender::new(None),
+            trusted: watch::Sender::new(0),
             callers: Mutex::default(),
             priority: AtomicU16::new(0),
             started_ms: tidegate_engine::clock::now_ms(),

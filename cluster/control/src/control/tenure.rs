@@ -60,22 +60,30 @@ pub(super) async fn obey(control: Arc<Control>, stop: CancellationToken) -> Resu
     let mut moved = control.addresses.changes();
     let mut heard = control.heard.subscribe();
     let mut dispute = control.disputes.state.subscribe();
+    let mut trusted = control.trusted.subscribe();
+    let mut has_met_primary = false;
     let mut done = (0, None, false);
     loop {
         heard.mark_unchanged();
         let is_stand_off = control.stand_off().is_some();
         let agreed = control.latest();
-        let is_removed = *removed.borrow_and_update() || control.withheld().is_some();
-        let duty = (agreed.epoch, agreed.primary, is_removed);
+        // The primary of a grant from before this member's start may lead another history by now. That history would
+        // answer and acknowledge what this member forwards, and then give way.
+        has_met_primary |=
+            *trusted.borrow_and_update() >= agreed.epoch.max(1) || control.led.borrow().is_some();
+        let is_unmet = !has_met_primary && agreed.primary != Some(control.id);
+        let stands_aside = *removed.borrow_and_update() || control.withheld().is_some() || is_unmet;
+        let duty = (agreed.epoch, agreed.primary, stands_aside);
         let other = |state: &State| state.epoch > agreed.epoch;
         let moved_on = async { state.wait_for(other).await.is_ok() };
         tokio::select! {
-            () = control.obey_once(&agreed, is_removed), if duty != done => done = duty,
+            () = control.obey_once(&agreed, stands_aside), if duty != done => done = duty,
             _ = removed.changed() => {}
             _ = heard.changed() => {}
+            _ = trusted.changed(), if is_unmet => {}
             () = stand_off_changes(&mut dispute, is_stand_off) => {}
             // The primary may be found at another address.
-            _ = moved.changed(), if agreed.primary != Some(control.id) => done = (0, None, is_removed),
+            _ = moved.changed(), if agreed.primary != Some(control.id) => done = (0, None, stands_aside),
             is_open = moved_on => if !is_open { stop.cancelled().await },
             () = stop.cancelled() => return Ok(()),
         }
@@ -172,17 +180,17 @@ impl Control {
             && self.local_voter.holds() == Some(epoch)
     }
 
-    async fn obey_once(self: &Arc<Self>, agreed: &State, is_removed: bool) {
+    async fn obey_once(self: &Arc<Self>, agreed: &State, stands_aside: bool) {
         let Some(primary) = agreed.primary else {
             return;
         };
-        if primary == self.id && !is_removed {
+        if primary == self.id && !stands_aside {
             return self.lead(agreed).await;
         }
         self.local_voter.leave();
         let members = self.members().await;
         let leader = members.ok().and_then(|members| {
-            let member = members.all.get(&primary).filter(|_| !is_removed)?;
+            let member = members.all.get(&primary).filter(|_| !stands_aside)?;
             Some(self.url(member))
         });
         self.charge(Assignment::Follow {
