@@ -218,7 +218,7 @@ class Story:
 
 class Leaks(unittest.TestCase):
     def test_no_planted_string_reaches_another_customer(self):
-        for seed in seeds(1, sized(1, 2, 8)):
+        for seed in seeds(1, sized(1, 3, 8)):
             with self.subTest(repeat(seed)), ExitStack() as stack:
                 story = Story(seed, stack)
                 for _ in range(10):
