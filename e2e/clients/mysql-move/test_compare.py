@@ -68,9 +68,10 @@ class Compare(Compared):
         return ran.stdout or ran.stderr
 
     def compare(self, code: int, *flags: str, copy: str = "") -> str:
+        """Only the rows decide the exit code here. test_compare_definitions has the warnings."""
         copy = copy or address(self.primary.mysql_port)
         return self.tidegate(
-            code, "compare", address(reference().mysql_port), copy, *flags
+            code, "compare", "--strict=false", address(reference().mysql_port), copy, *flags
         )
 
     def differences(self, table: str) -> list[tuple[Any, ...]]:

@@ -177,7 +177,7 @@ test("a node whose dashboard is off serves no page and takes no call, and is sti
     assert.equal((await fetch(n1.url + path, { method })).status, 404, path);
   }
   const page = await open(t, browser, `${n2.url}/ui/`);
-  await sees(nodeCard(page, "n1"), /Ready .*has it turned off/);
+  await sees(nodeCard(page, "n1"), /Ready .*has the dashboard turned off/);
   const refusal = await fetch(`${n2.url}/ui/api/nodes/n1/drain`, { method: "POST" });
   assert.deepEqual([refusal.status, (await n1.status()).draining], [502, false]);
 });
