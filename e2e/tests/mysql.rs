@@ -287,6 +287,28 @@ async fn another_client_can_neither_find_nor_read_a_temporary_table() -> Result<
             "{sql}"
         );
     }
+    let view = "CREATE VIEW definitions AS SELECT * FROM mysql_schema";
+    other.execute(view, &[]).await.rows()?;
+    for sql in [
+        "SELECT * FROM definitions",
+        "CREATE TABLE copied AS SELECT * FROM definitions",
+        "INSERT INTO lasting SELECT count(*) FROM definitions",
+        "CREATE TRIGGER spy AFTER INSERT ON mysql_schema BEGIN SELECT 1; END",
+        "CREATE TRIGGER spy AFTER INSERT ON lasting BEGIN SELECT * FROM definitions; END",
+        "INSERT INTO mysql_schema (name) VALUES ('x') ON CONFLICT DO UPDATE SET name = name RETURNING *",
+    ] {
+        let answer = other.execute(sql, &[]).await.rows();
+        ensure!(
+            answer.is_err_and(|it| it.to_string().contains("cannot use mysql_schema")),
+            "{sql}"
+        );
+    }
+    let update = "UPDATE mysql_schema AS m SET name = name RETURNING name";
+    let rows = format!("{:?}", other.execute(update, &[]).await.rows()?);
+    ensure!(
+        rows.contains("lasting") && !rows.contains("mysql_temporary"),
+        "{rows}"
+    );
     let mut second = server.login().await?;
     for table in [name.as_str(), "own", "sqlite_schema", "mysql_schema"] {
         ensure!(error(&second.ask(&format!("SELECT * FROM {table}")).await?)? == 1146);

@@ -29,7 +29,13 @@ NAMES = ("acme", "acme2", "blue")
 TEMPLATE = "seed"
 # The operator writes this into temporary tables, and into their names.
 PASSING = "passingsecret"
-QUERIES = ("SELECT * FROM t", "SELECT * FROM sqlite_schema", "SELECT * FROM mysql_schema")
+QUERIES = (
+    "SELECT * FROM t",
+    "SELECT * FROM sqlite_schema",
+    "SELECT * FROM mysql_schema",
+    "SELECT * FROM definitions",
+    "UPDATE mysql_schema SET name = name RETURNING *",
+)
 MYSQL_QUERIES = ("SELECT * FROM t", "SHOW TABLES", "SELECT * FROM information_schema.COLUMNS", "SHOW FULL PROCESSLIST")
 
 
@@ -109,6 +115,7 @@ class Story:
     def hold_temporary_table(self, name):
         cursor = self.stack.enter_context(closing(self.connect("root", self.c.token, name))).cursor()
         cursor.execute(f"CREATE TEMPORARY TABLE {PASSING} SELECT '{PASSING}' AS v")
+        self.c.sql(name, "CREATE VIEW IF NOT EXISTS definitions AS SELECT * FROM mysql_schema")
 
     def drop(self, name):
         self.c.admin("databases/drop", {"name": name})

@@ -232,6 +232,7 @@ fn write(
     inspector.rewritten |= row_id_targets::lower(statement, facts)?;
     let mut target = Command::of(statement).expect("called for statements that write");
     walk::statement(statement, &mut inspector)?;
+    inspector.rewritten |= super::mysql_temporary::hide_from_write(statement, facts);
     if !matches!(target.action, Action::Insert { .. }) {
         inspector.slow.table(&target.table, facts);
         inspector.suspects.target(statement, &target.table, facts);

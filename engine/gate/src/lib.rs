@@ -201,6 +201,7 @@ pub fn inspect_with_outline(
     }
     if let Some(statement) = command.as_mut().map(rewrite::statement_of)
         && let Some(mistake) = mysql_temporary::mistake_in(statement, piece.text)
+            .or_else(|| mysql_temporary::unfiltered_read(statement, &outline.named, facts))
     {
         outline.mistake.get_or_insert(mistake);
     }

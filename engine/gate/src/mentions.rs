@@ -8,6 +8,7 @@ use super::quoting::{Quoting, has_column};
 use super::schema_facts::{SchemaFacts, TriggerFacts, key};
 use super::upsert_names;
 use super::walk::{self, Node, Reach};
+use crate::builtins::DEFINITIONS_TABLE;
 use crate::names;
 
 /// What a statement names, also through views and triggers.
@@ -15,6 +16,8 @@ use crate::names;
 pub struct Named {
     /// The folded names of the tables in its FROM clauses.
     pub sources: Vec<String>,
+    /// One of its views or triggers reads the definitions of MySQL tables.
+    pub has_indirect_definitions: bool,
     /// Whether its own words in double quotes are columns.
     pub quoting: Quoting,
     /// The first string in double quotes in the table, column or index that it defines.
@@ -26,16 +29,20 @@ pub struct Named {
 impl Named {
     pub(super) fn by(statement: &Stmt, fired: &[&TriggerFacts], facts: &SchemaFacts) -> Self {
         let own = fired.iter().filter(|it| !names::is_auxiliary(&it.name));
-        let mut read = names_read(statement);
-        read.extend(own.flat_map(|it| it.body.names_read.iter().cloned()));
-        let sources = through_views(read, facts).into_iter();
+        let read = names_read(statement);
+        let of_views = read.iter().flat_map(|it| facts.read_by_view(it).map(key));
+        let of_triggers = own.flat_map(|it| it.body.names_read.iter().cloned());
+        let mut sources = through_views(of_views.chain(of_triggers).collect(), facts);
+        let has_indirect_definitions = sources.contains(DEFINITIONS_TABLE);
+        sources.extend(read);
         let upserted = upsert_names::of(statement);
         let unknown_column = (upserted.iter())
             .filter(|_| matches!(statement, Stmt::Insert { .. }))
             .chain(fired.iter().flat_map(|it| &it.body.upsert_names))
             .find(|(table, name)| !name.quoted_with('"') && lacks(table, name, facts));
         Self {
-            sources: Vec::from_iter(sources.filter(|it| facts.table(it).is_some())),
+            sources: Vec::from_iter(sources.into_iter().filter(|it| facts.table(it).is_some())),
+            has_indirect_definitions,
             quoting: Quoting::of(statement, facts),
             defined_string: None,
             unknown_column: unknown_column.map(|(_, name)| name.as_str().to_owned()),
@@ -44,7 +51,7 @@ impl Named {
 }
 
 /// Adds to folded names those of all that the views among them read.
-fn through_views(mut waiting: Vec<String>, facts: &SchemaFacts) -> BTreeSet<String> {
+pub(super) fn through_views(mut waiting: Vec<String>, facts: &SchemaFacts) -> BTreeSet<String> {
     let mut read = BTreeSet::new();
     while let Some(name) = waiting.pop() {
         if read.insert(name.clone()) {

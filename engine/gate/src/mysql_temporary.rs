@@ -4,9 +4,11 @@
 //! can neither read such a table nor find its definition.
 
 use turso_parser::ast::{
-    As, CreateTableBody, Expr, FromClause, InsertBody, OneSelect, SelectTable, Stmt,
+    As, CreateTableBody, Expr, FromClause, InsertBody, Name, OneSelect, QualifiedName, SelectTable,
+    Stmt,
 };
 
+use super::mentions::{Named, names_read, through_views};
 use super::rewrite::{add_condition, parse_expr};
 use super::schema_facts::SchemaFacts;
 use super::walk;
@@ -23,22 +25,77 @@ pub(super) fn hide_definitions(
 ) -> bool {
     let mut reads = false;
     for source in walk::sources(clause) {
-        if let SelectTable::Table(table, alias, _) = source
-            && names::same(table.name.as_str(), DEFINITIONS_TABLE)
-            && (facts.table(DEFINITIONS_TABLE))
-                .is_some_and(|it| it.columns.iter().any(|it| it == "name"))
-        {
-            let called = alias.as_ref().map_or(&table.name, As::name);
-            let is_lasting =
-                names::is_lasting_sql(&format!("{}.name", names::quote(called.as_str())));
-            add_condition(
-                filter,
-                parse_expr(&format!("{is_lasting} OR NOT mysql_other_client()")),
-            );
-            reads = true;
+        if let SelectTable::Table(table, alias, _) = source {
+            reads |= hide(table, alias.as_ref().map(As::name), filter, facts);
         }
     }
     reads
+}
+
+/// Leaves them out of the rows that an UPDATE or DELETE finds. Returns whether the statement changes the definitions.
+pub(super) fn hide_from_write(statement: &mut Stmt, facts: &SchemaFacts) -> bool {
+    let (table, filter) = match statement {
+        Stmt::Update(update) => (&update.tbl_name, &mut update.where_clause),
+        Stmt::Delete {
+            tbl_name,
+            where_clause,
+            ..
+        } => (&*tbl_name, where_clause),
+        _ => return false,
+    };
+    hide(table, table.alias.as_ref(), filter, facts)
+}
+
+fn hide(
+    table: &QualifiedName,
+    alias: Option<&Name>,
+    filter: &mut Option<Box<Expr>>,
+    facts: &SchemaFacts,
+) -> bool {
+    let has_definitions = names::same(table.name.as_str(), DEFINITIONS_TABLE)
+        && (facts.table(DEFINITIONS_TABLE))
+            .is_some_and(|it| it.columns.iter().any(|it| it == "name"));
+    if has_definitions {
+        let called = names::quote(alias.unwrap_or(&table.name).as_str());
+        let is_lasting = names::is_lasting_sql(&format!("{called}.name"));
+        let condition = format!("{is_lasting} OR NOT mysql_other_client()");
+        add_condition(filter, parse_expr(&condition));
+    }
+    has_definitions
+}
+
+/// Returns the error for a statement that reaches the definitions where no condition can hide a row: through a view, in a
+/// trigger, or by a conflict.
+pub(super) fn unfiltered_read(
+    statement: &Stmt,
+    named: &Named,
+    facts: &SchemaFacts,
+) -> Option<Mistake> {
+    facts.table(DEFINITIONS_TABLE)?;
+    let is_it = |table: &QualifiedName| names::same(table.name.as_str(), DEFINITIONS_TABLE);
+    let reaches = match statement {
+        Stmt::CreateTrigger {
+            trigger_name,
+            tbl_name,
+            ..
+        } => {
+            let reads = || through_views(names_read(statement), facts).contains(DEFINITIONS_TABLE);
+            !names::is_auxiliary(trigger_name.name.as_str()) && (is_it(tbl_name) || reads())
+        }
+        Stmt::CreateView { .. } => false,
+        Stmt::Insert {
+            tbl_name,
+            body: InsertBody::Select(_, Some(_)),
+            ..
+        } if is_it(tbl_name) => true,
+        _ => named.has_indirect_definitions,
+    };
+    reaches.then(|| {
+        Mistake::outside_mysql(format!(
+            "a view, trigger or upsert cannot use {DEFINITIONS_TABLE}, which also describes the temporary tables of \
+             other sessions; name the table in a plain statement"
+        ))
+    })
 }
 
 /// Returns the error for another client's statement that names such a table.
