@@ -19,7 +19,7 @@ KINDS = {
     "integers": lambda it: str(it.randint(-999, 10**6)),
     "prices": lambda it: f"{it.randint(0, 99999) / 100:.2f}",
     "doubles": lambda it: repr(it.random() * 10 ** it.randint(-9, 20)),
-    "codes": lambda it: f"{it.randint(10, 99)}E{it.randint(1, 9)}",
+    "codes": lambda it: f"{it.randint(10, 99)}E{it.choice(['', '-', '+'])}{it.randint(1, 9)}",
     "versions": lambda it: f"1.{it.choice([1, 10, 2, 20])}",
     "zip codes": lambda it: f"{it.randint(0, 20000):05}",
     "long numbers": lambda it: it.choice([str(2**53 + it.randint(1, 9)), str(10**22 + 7), "0.5", f"0.{it.getrandbits(70)}"]),
@@ -61,9 +61,11 @@ class Imports(unittest.TestCase):
         if written == shown:
             return
         self.assertTrue(all(map(is_same_number, written, shown)), (written, shown))
+        if kind in ("codes", "zip codes"):
+            # A column of doubles shows 10115 as 10115.0.
+            self.assertEqual(written, [it.removesuffix(".0") for it in shown])
         if declared in ("", "STRING"):
             # Nobody has said that these are numbers, so no spelling that could carry a meaning may be lost.
-            self.assertNotIn(kind, ("codes", "zip codes"))
             self.assertEqual(len(set(written)), len(set(shown)), (written, shown))
         if kind == "thousands":
             self.assertFalse(separator != "," or declared == "INT", (written, shown))
@@ -107,6 +109,15 @@ class Imports(unittest.TestCase):
         code, out, said = self.shell(f".import {file} once")
         self.assertEqual(code, 0, said)
         self.assertIn("1 of the rows added nothing", out + said)
+
+    def test_a_code_becomes_a_number_only_if_an_option_says_so(self):
+        self.shell("CREATE TABLE months (n INT)")
+        file = self.node.directory / "months.csv"
+        file.write_text("n\n07\n")
+        code, _, said = self.shell(f".import {file} months")
+        self.assertEqual((code, "--numbers" in said), (1, True), said)
+        self.assertEqual(self.shell(f".import {file} months --numbers")[0], 0)
+        self.assertEqual(self.shell("SELECT n FROM months", "--mode=csv")[1].split(), ["n", "7"])
 
     def test_a_file_is_stored_as_it_is_written_or_refused(self):
         outcomes = Counter()

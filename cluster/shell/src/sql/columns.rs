@@ -226,15 +226,22 @@ fn type_of(text: &str) -> usize {
     }
     let digits = text.strip_prefix('-').unwrap_or(text);
     let has_sign = digits.starts_with(['+', '-', '.']);
-    let has_zeros = digits.starts_with('0') && !digits.starts_with("0.");
     let is_word = digits.starts_with(|c: char| c.is_ascii_alphabetic());
-    // Programs write an exponent with its sign, so `12E3` is a code.
-    let is_code = text
-        .split_once(['e', 'E'])
-        .is_some_and(|(_, it)| !it.starts_with(['+', '-']));
-    let is_odd =
-        has_sign || has_zeros || is_word || is_code || is_digits(text) || text.ends_with('.');
+    let is_odd = has_sign || is_word || is_code(text) || is_digits(text) || text.ends_with('.');
     if !is_odd && fits_double(text) { 1 } else { 2 }
+}
+
+/// Returns whether a number has leading zeros, or an exponent that no program would write, as `007` and `12E3` have.
+pub fn is_code(number: &str) -> bool {
+    let digits = number.trim_start_matches(['+', '-']);
+    let whole = digits.find(|c: char| !c.is_ascii_digit());
+    let whole = whole.unwrap_or(digits.len());
+    let has_odd_exponent = digits.split_once(['e', 'E']).is_some_and(|(mantissa, it)| {
+        // Programs write one digit before the point, and a sign. Spreadsheets, which write a capital, pad to two digits.
+        let is_short = digits.contains('E') && !mantissa.contains('.') && it.len() < 3;
+        whole != 1 || is_short || !it.starts_with(['+', '-'])
+    });
+    (whole > 1 && digits.starts_with('0')) || has_odd_exponent
 }
 
 /// Returns the digits of a number without its sign, point, exponent and outer zeros.
@@ -274,6 +281,10 @@ mod tests {
             ("0.30000000000000004", 1),
             ("0.12345678901234567891", 2),
             ("12E3", 2),
+            ("12E-3", 2),
+            ("4E-1", 2),
+            ("4E-01", 1),
+            ("4e-7", 1),
             ("007", 2),
             ("+7", 2),
             ("9223372036854775808", 2),

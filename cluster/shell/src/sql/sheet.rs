@@ -9,7 +9,7 @@ use clap::Args;
 use tidegate_engine::Value;
 use tidegate_engine::names::same;
 
-use super::columns::{Column, Seen, is_number, may_be_code, with_decimal_point};
+use super::columns::{Column, Seen, is_code, is_number, may_be_code, with_decimal_point};
 use super::csv::{Complaint, Dialect, Record, Records, after_line_end};
 use super::header::header_of;
 use super::separator;
@@ -39,6 +39,9 @@ pub struct Form {
     /// What stands before the fraction of a number: `,` or `.`
     #[arg(long, value_parser = [",", "."])]
     decimal: Option<String>,
+    /// In a numeric column, `007` and `12E3` are numbers and not codes
+    #[arg(long)]
+    numbers: bool,
     /// Rows may end before their last fields, which are empty
     #[arg(long)]
     fill: bool,
@@ -362,6 +365,10 @@ impl<'a> Sheet<'a> {
             "" => Ok(Value::Null),
             number if self.may_group(at) && may_be_thousands(number) => Err(format!(
                 "`{number}` may have thousands or a fraction, and {} is {}; use --decimal , or --decimal .",
+                column.name, column.declared
+            )),
+            number if is_number(number) && is_code(number) && !self.form.numbers => Err(format!(
+                "`{number}` may be a code, and {} is {}; use --numbers to store its value",
                 column.name, column.declared
             )),
             // The column's affinity makes a number of it.
