@@ -190,6 +190,7 @@ impl List {
             return Err(self.failed(&why));
         }
         files::replace(&self.file, text, 0o600).map_err(|error| self.failed(&error))?;
+        files::close_secret(&self.file);
         Ok(())
     }
 

@@ -109,7 +109,7 @@ async fn a_certificate_is_renewed_in_the_file_behind_a_link_and_files_keep_their
 }
 
 #[test]
-fn a_new_token_file_is_private_and_an_existing_one_keeps_its_mode() -> Result<()> {
+fn a_new_token_file_is_private_and_an_existing_one_is_closed_to_others() -> Result<()> {
     let dir = tidegate_e2e::scratch()?;
     let public = dir.path().join("public");
     fs::write(&public, "")?;
@@ -117,8 +117,8 @@ fn a_new_token_file_is_private_and_an_existing_one_keeps_its_mode() -> Result<()
     for (umask, file, mode) in [
         ("022", "private", 0o600),
         ("077", "private", 0o600),
-        ("022", "public", 0o644),
-        ("077", "public", 0o644),
+        ("022", "public", 0o640),
+        ("077", "public", 0o640),
     ] {
         let line = format!("umask {umask}; \"$0\" token create t{umask} --role read --file {file}");
         let mut shell = Command::new("sh");
