@@ -50,6 +50,7 @@ use tidegate_front::body::BodyBudget;
 use tidegate_front::guards::Guards;
 use tidegate_front::hrana::streams::Streams;
 use tidegate_front::local::{LocalListener, SOCKET};
+use tidegate_front::session::DefaultTransactions;
 use tidegate_front::session::{Currency, ForwardLimits, Forwarder};
 use tidegate_front::{Frontend, listener};
 use tidegate_node::autosize::{Limits, Sizes};
@@ -476,7 +477,10 @@ impl Node {
                 is_awaited: self.config.cluster.awaits_attached(),
                 node: self.status.subscribe(),
             })
-            .with_transactions(self.config.sql.transactions),
+            .with_transactions(DefaultTransactions {
+                chosen: self.config.sql.transactions,
+                members: self.mount.options().members.clone(),
+            }),
         )
     }
 

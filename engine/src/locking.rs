@@ -54,9 +54,11 @@ pub enum Isolation {
     Serializable,
     /// The same, and it locks the rows that its statements name, as the next ones do.
     SerializableLocking,
-    /// Concurrent. Plain reads see the newest commit and protect nothing.
+    /// Concurrent, for MySQL's REPEATABLE READ. Plain reads protect nothing. They see the newest commit, unless they are
+    /// [`Repeatable`](crate::statement_options::Repeatable).
     ReadCommitted,
-    /// The same, and its writes and locking reads stand for the rows that they found, whatever they would find now.
+    /// Concurrent, for MySQL's READ COMMITTED. Its writes and locking reads stand for the rows that they found, whatever
+    /// they would find now.
     RowsOnly,
 }
 
@@ -158,6 +160,11 @@ impl Isolation {
     /// True where it locks rows and gives ids as InnoDB does.
     pub(crate) fn locks_named_rows(self) -> bool {
         self.reads_committed() || self == Self::SerializableLocking
+    }
+
+    /// True where InnoDB locks gaps.
+    pub(crate) fn locks_ranges(self) -> bool {
+        self.locks_named_rows() && self != Self::RowsOnly
     }
 
     /// The isolation that a BEGIN names.

@@ -70,6 +70,10 @@ pub struct Options {
     pub transaction_permit_idle_max: Duration,
     /// An interactive transaction may last this long in all.
     pub transaction_time_max: Duration,
+    /// The idle limit also ends the holder of MySQL's row and table locks.
+    pub ends_idle_holders: bool,
+    /// The limit for the whole transaction does so too.
+    pub ends_old_holders: bool,
     /// Bytes of pages that one transaction may change, a client's or a batch on a replica. Its
     /// COMMIT costs up to twice as much memory, but no more than a quarter of a limit that is set.
     pub transaction_bytes_max: u64,
@@ -143,6 +147,8 @@ impl Options {
             transaction_idle_max: Duration::from_secs(30),
             transaction_permit_idle_max: Duration::from_secs(5),
             transaction_time_max: Duration::from_secs(60),
+            ends_idle_holders: false,
+            ends_old_holders: false,
             transaction_bytes_max: 1 << 30,
             result_bytes_max: 64 << 20,
             wal_checkpoint_bytes: 4 << 20,

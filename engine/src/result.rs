@@ -2,11 +2,14 @@
 
 use std::time::Duration;
 
+use xxhash_rust::xxh3::Xxh3;
+
 pub use crate::adapter::Column;
 use crate::adapter::Description;
 use crate::change::Seq;
 use crate::functions::report::Report;
 use crate::statement_gate::{Inspected, Kind, Verb};
+use crate::threads::access::add;
 use crate::value::Value;
 
 /// Values for a statement's parameters. A parameter without a value is an error, and so is
@@ -56,6 +59,15 @@ pub struct Described {
     pub is_readonly: bool,
     /// True for EXPLAIN.
     pub is_explain: bool,
+}
+
+impl ResultSet {
+    /// Returns a digest of its rows, in their order. Nodes compare it, so it belongs to the peer protocol.
+    pub fn digest(&self) -> u64 {
+        let mut digest = Xxh3::new();
+        (self.rows.iter().flatten()).for_each(|value| add(&mut digest, value.as_ref()));
+        digest.digest()
+    }
 }
 
 impl Described {

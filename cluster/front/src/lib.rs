@@ -64,7 +64,7 @@ use tidegate_engine::session::SessionState;
 use tidegate_engine::threads::idempotency;
 use tidegate_engine::{Engine, Seq};
 use tidegate_node::blocking::blocking;
-use tidegate_node::config::{HttpConfig, Transactions};
+use tidegate_node::config::HttpConfig;
 use tidegate_node::history;
 use tidegate_node::mounted::EngineSlot;
 use tidegate_node::status::StatusReceiver;
@@ -233,9 +233,9 @@ impl Frontend {
     }
 
     /// What new sessions begin with.
-    pub fn transactions(&self) -> Transactions {
+    pub fn transactions(&self) -> session::DefaultTransactions {
         let forwarder = self.forwarder.as_ref();
-        forwarder.map_or_else(Transactions::default, |way| way.transactions)
+        forwarder.map_or_default(|way| way.transactions.clone())
     }
 
     /// The epoch that batons are bound to.

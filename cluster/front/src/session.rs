@@ -17,6 +17,7 @@
 //! rest of the transaction does not run outside of it.
 
 mod currency;
+mod default_transactions;
 mod early_close;
 mod forwarder;
 mod fresh;
@@ -37,6 +38,7 @@ mod transactions;
 mod whole;
 
 pub use currency::Currency;
+pub use default_transactions::DefaultTransactions;
 pub(crate) use early_close::Discards;
 pub use forwarder::{ForwardLimits, Forwarder};
 pub use locks::Parked;
@@ -140,7 +142,7 @@ impl Session {
         Self {
             transactions: forwarder
                 .as_ref()
-                .map(|way| way.transactions)
+                .map(|way| way.transactions.of_hrana())
                 .unwrap_or_default(),
             locks: Locks::default(),
             temporary: None,

@@ -32,6 +32,8 @@ pub fn engine_options(config: &Config, sizes: &Sizes) -> Options {
         transaction_idle_max: sql.transaction_idle,
         transaction_permit_idle_max: sql.transaction_permit_idle,
         transaction_time_max: sql.transaction_total,
+        ends_idle_holders: sql.ends_idle_holders,
+        ends_old_holders: sql.ends_old_holders,
         transaction_bytes_max: sizes.transaction_bytes_max.value,
         result_bytes_max: to_usize(sizes.result_bytes_max.value),
         wal_checkpoint_bytes: sql.checkpoint_bytes,

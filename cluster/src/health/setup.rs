@@ -50,7 +50,7 @@ impl Health {
         };
         setup.recent_epochs = epochs;
         setup.damage_found_ms = past::observe_damage();
-        let is_serial = node.parts().config.sql.transactions == Transactions::Serial;
+        let is_serial = node.parts().config.sql.transactions == Some(Transactions::Serial);
         setup.turn_waits = is_serial.then(locking::turn_waits);
         setup.now_ms = clock::now_ms();
         status.setup = Some(setup);

@@ -172,9 +172,9 @@ class UnrelatedRows:
 class Phantoms:
     """Conflicts that take the place of InnoDB's gap locks."""
 
-    def test_a_new_row_ends_a_locking_read_at_the_default_level(self):
+    def test_a_new_row_ends_a_locking_read_of_a_join(self):
         self.create_jobs()
-        self.a.script("BEGIN", TAKE_JOBS)
+        self.a.script("BEGIN", "SELECT job.id FROM job JOIN queue ON queue.id = job.queue FOR UPDATE")
         self.passes(self.b, "INSERT INTO job (queue) VALUES (1)")
         self.fails(DEADLOCK, self.a, "UPDATE job SET done = 1 WHERE id IN (1, 2)")
 

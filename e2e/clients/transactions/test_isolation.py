@@ -8,7 +8,7 @@ from pathlib import Path
 from anomalies import ANOMALIES, Level, select
 from harness.hrana import Hrana
 from harness.mysql import MySql, mariadb
-from harness.servers import CONCURRENT, pair
+from harness.servers import pair
 from harness.sessions import SqlError
 from harness.waiting import wait_for
 
@@ -86,18 +86,21 @@ class Isolation(unittest.TestCase):
                 self.assertTrue(any(self.occurs(anomaly, dirty, pause) for pause in PAUSES_SECONDS), anomaly.name)
 
     def test_serial_transactions_have_no_anomaly_and_no_conflict(self):
-        primary, replica = self.enterContext(pair())
+        primary, replica = self.enterContext(pair("--transactions=serial"))
         self.create_table(primary)
         for level in mysql(primary, isolation("READ COMMITTED")), mysql(replica), hrana(replica, "BEGIN CONCURRENT"):
             self.check("Serial", level)
             self.assertEqual(self.aborted, 0)
 
     def test_concurrent_transactions(self):
-        primary, replica = self.enterContext(pair(*CONCURRENT))
+        primary, replica = self.enterContext(pair())
         self.create_table(primary)
         for node in primary, replica:
             self.check("Concurrent, MySQL", mysql(node))
-            self.check("Concurrent, Hrana", hrana(node))
+            level = hrana(node)
+            level.begin.insert(0, "PRAGMA tidegate_transactions = concurrent")
+            self.check("Concurrent, Hrana", level)
+        self.check("Serial", hrana(replica))
         self.check("Concurrent, MySQL, READ COMMITTED", mysql(primary, isolation("READ COMMITTED")))
         self.check("Serial", mysql(replica, isolation("SERIALIZABLE")))
         primary.converge()

@@ -25,6 +25,22 @@ pub struct StatementOptions {
     pub is_lasting: bool,
     /// The statement frees its transaction from the node's time limits, because that stands for one schema statement.
     pub is_untimed: bool,
+    /// The read must agree with the other reads of its transaction that have this option.
+    pub repeatable: Option<Repeatable>,
+}
+
+/// A plain read of a concurrent MySQL transaction at REPEATABLE READ.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Repeatable {
+    /// It runs now.
+    Now,
+    /// It has run before the transaction's first write, on the client's node, and is only noted.
+    Earlier {
+        /// The position of that snapshot, or zero if it is unknown.
+        position: u64,
+        /// The digest of its rows. Without one, the statement stands for reads of any table that cannot be repeated.
+        digest: Option<u64>,
+    },
 }
 
 /// The options that change what a text is compiled to. Together with the text, they are the key of its cached plan.
@@ -132,6 +148,7 @@ impl StatementOptions {
         piece: None,
         is_lasting: false,
         is_untimed: false,
+        repeatable: None,
     };
 
     /// Returns the options of a locking read.

@@ -2,6 +2,7 @@
 //!
 //! A suspended transaction has no thread that could time it out. Those who wait for its locks do that, so a
 //! transaction that nobody waits for is never rolled back for being idle. The same holds for a session's table locks.
+//! A concurrent MySQL transaction or session has such limits only if the operator has set them.
 
 pub(crate) mod parking;
 
@@ -166,12 +167,15 @@ impl Open {
             _ => ("idle", options.transaction_idle_max, ""),
         };
         let time_max = options.transaction_time_max;
-        if self.idle_since.is_some_and(|since| now - since >= idle_max) {
+        let keeps_locks = self.isolation.locks_named_rows();
+        if self.idle_since.is_some_and(|since| now - since >= idle_max)
+            && (options.ends_idle_holders || !keeps_locks)
+        {
             let message = format!(
                 "it was idle for {idle_max:?} while holding a lock that another session waited for{advice}"
             );
             Some((word, message))
-        } else if now - self.began >= time_max {
+        } else if now - self.began >= time_max && (options.ends_old_holders || !keeps_locks) {
             Some((
                 "total",
                 format!("it was open for longer than {time_max:?}{advice}"),
@@ -678,7 +682,7 @@ impl State {
             return None;
         }
         let (word, message) = open.overdue(Instant::now(), options)?;
-        open.is_unlocked = open.isolation == Isolation::Serial && !open.has_written;
+        open.is_unlocked = open.is_mere_reader();
         let (survives, id) = (open.is_unlocked, open.id);
         if !survives {
             open.ended = Some(Error::TransactionTimeout(message.clone()));

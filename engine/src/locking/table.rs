@@ -40,6 +40,8 @@ pub(crate) enum Resource {
     Row(Name, i64),
     /// The hash of a value of a unique index of a table.
     Unique(Name, u64),
+    /// The ranges that the transaction of this number has searched in a table.
+    Range(Name, u64),
     Named(Name),
 }
 
@@ -159,6 +161,7 @@ impl fmt::Display for Resource {
             Self::SharedRows(table) => write!(f, "rows of table {table:?}"),
             Self::Row(table, id) => write!(f, "row {id} of table {table:?}"),
             Self::Unique(table, _) => write!(f, "a unique value of table {table:?}"),
+            Self::Range(table, _) => write!(f, "a range of table {table:?}"),
             Self::Named(name) => write!(f, "the lock named {name:?}"),
         }
     }

@@ -507,7 +507,8 @@ impl Session {
         self.locks.has_tables = true;
         let idle_max = match serial {
             true => shared.options.transaction_permit_idle_max,
-            false => shared.options.transaction_idle_max,
+            false if shared.options.ends_idle_holders => shared.options.transaction_idle_max,
+            false => Duration::MAX,
         };
         shared.locks.begin_table_locks(waits.owner, idle_max);
         loop {

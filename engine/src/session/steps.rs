@@ -9,15 +9,18 @@ use tokio::task::coop::consume_budget;
 
 use super::Session;
 use crate::activity::Phase;
+use crate::adapter::recording::Recording;
 use crate::error::{Error, Result};
 use crate::locking::table::TURN;
 use crate::locking::{Isolation, OnLocked};
 use crate::result::{Params, ResultSet};
 use crate::statement_gate::{BeginKind, Kind};
-use crate::statement_options::{Piece, StatementOptions};
+use crate::statement_options::{Piece, Repeatable, StatementOptions};
 use crate::threads::cancel::{Cancel, CancelOnDrop};
 use crate::threads::inline_reads;
+use crate::threads::journal::Journal;
 use crate::threads::shared::Role;
+use crate::threads::snapshot_reads::{CHANGED_SQL, Read};
 use crate::threads::statement::{Reply, RunLimits};
 use crate::threads::step::{Request, RunStep, Step, StepReply};
 use crate::threads::transaction_pool;
@@ -96,10 +99,19 @@ impl Session {
             Some(Piece::Next) => return Box::pin(self.next_piece()).await,
             None => {}
         }
-        if let Some(shortcut) = self.shortcut(sql, options) {
-            return self
-                .take_shortcut(shortcut, sql, options, params, want_rows)
-                .await;
+        match (self.shortcut(sql, options), options.repeatable) {
+            (Some(Shortcut::Read), Some(Repeatable::Now)) => {
+                let read = self.read_at_moment(sql, options, params.clone());
+                if let Some(result) = Box::pin(read).await? {
+                    return Ok(result);
+                }
+            }
+            (Some(shortcut), None) => {
+                return self
+                    .take_shortcut(shortcut, sql, options, params, want_rows)
+                    .await;
+            }
+            _ => {}
         }
         let reply = loop {
             let cancel = self.new_cancel();
@@ -246,6 +258,65 @@ impl Session {
             }
             _ => None,
         }
+    }
+
+    /// Runs a repeatable read outside its suspended transaction. Returns nothing if others have changed its tables since
+    /// the transaction's moment: only the writer can tell whether that matters.
+    async fn read_at_moment(
+        &mut self,
+        sql: &str,
+        options: &StatementOptions,
+        params: Params,
+    ) -> Result<Option<ResultSet>> {
+        let known = self.inspect(&self.shared().facts.get(), sql, &options.plan)?;
+        let Some(access) = known.access[usize::from(self.foreign_keys)].get().cloned() else {
+            return Ok(None);
+        };
+        if self.with_journal(|it| it.reads.is_outdated_for(&access)) != Some(false) {
+            return Ok(None);
+        }
+        let statement = self.statement(known, options.report, params.clone(), true)?;
+        let cancel = statement.cancel.clone();
+        let mut result = self.read(statement).await?;
+        let Some(position) = result.position.take() else {
+            return Ok(None);
+        };
+        if let Some(bounds) = self
+            .with_journal(|it| it.reads.stretch_to(position))
+            .flatten()
+        {
+            let memory = self.take_result_memory();
+            let records = self.read_own(CHANGED_SQL, bounds).await?;
+            self.with_journal(|it| it.reads.note_stretch(position, &records.rows));
+            self.result_memory = memory;
+        }
+        let request = Request {
+            sql: sql.to_owned(),
+            options: options.clone(),
+            params,
+            want_rows: true,
+            values: self.values,
+            schema_read_at: None,
+            cancel,
+            reserves_ids: false,
+        };
+        let remembered = self.with_journal(|journal| {
+            let read = Read {
+                request,
+                recording: Recording::default(),
+                access,
+                digest: result.digest(),
+                place: journal.entries.len(),
+                writes: journal.reads.writes(),
+            };
+            let is_true = !journal.reads.is_outdated_for(&read.access);
+            is_true.then(|| journal.reads.remember(read, &mut journal.charge))
+        });
+        Ok(remembered.flatten().map(|()| result))
+    }
+
+    fn with_journal<T>(&self, work: impl FnOnce(&mut Journal) -> T) -> Option<T> {
+        self.transaction.as_ref()?.when_suspended(work)
     }
 
     async fn take_shortcut(

@@ -64,7 +64,7 @@ pub(crate) fn run(shared: &Arc<Shared>, connection: Connection, first: Start) ->
 }
 
 impl Group<'_> {
-    /// The position of the commit; `None` when a replay differed.
+    /// The position of the commit; `None` when a replay differed, or a member may have to wait for a range.
     fn commit(&mut self, transaction: &mut Transaction<'_>) -> Result<Option<Seq>> {
         let time_left = self.shared.options.transaction_time_max;
         let mut at = 0;
@@ -86,8 +86,16 @@ impl Group<'_> {
                 time_left,
                 chosen: None,
                 from,
+                checks_reads: false,
             };
             if !member.journal.replay(transaction, replay)? {
+                return Ok(None);
+            }
+            let (holder, limits) = (member.inbox.holder, transaction.limits(time_left));
+            let since = from.or(transaction.head_before()).ok_or(Error::Closed)?;
+            let asker = (holder.owner, &cancel, limits);
+            let connection = transaction.parts().0;
+            if !(self.shared.ranges.entered_since(since, connection, asker)?).is_empty() {
                 return Ok(None);
             }
             self.shared.locks.tell_watchers(member.inbox.holder.owner);

@@ -21,6 +21,8 @@ use crate::names;
 use crate::statement_gate::Kind;
 use crate::threads::access::{Access, Pin, add};
 use crate::threads::images::Images;
+use crate::threads::ranges::Range;
+use crate::threads::snapshot_reads::SnapshotReads;
 use crate::threads::statement::Reply;
 use crate::threads::step::Request;
 use crate::threads::touched::Touched;
@@ -61,6 +63,9 @@ pub(crate) struct Journal {
     pub(crate) suspects: Suspects,
     /// The last replay has failed at a write that the next one takes from its images.
     pub(crate) has_fallen_back: bool,
+    pub(crate) reads: SnapshotReads,
+    /// The ranges that it has locked. They end with it.
+    pub(crate) ranges: Vec<Arc<Range>>,
 }
 
 /// One step of a replay.
@@ -143,6 +148,8 @@ impl Journal {
             savepoints: Vec::new(),
             suspects: Suspects::default(),
             has_fallen_back: false,
+            reads: SnapshotReads::default(),
+            ranges: Vec::new(),
         }
     }
 
@@ -174,6 +181,13 @@ impl Journal {
             return None;
         }
         self.savepoints.truncate(at + 1);
+        let undone = self.entries[start..]
+            .iter()
+            .filter_map(|entry| match entry.effect() {
+                Effect::Write(written) => Some(&*written.access),
+                _ => None,
+            });
+        self.reads.forget_behind(start, undone);
         let mut locks = Vec::new();
         for entry in self.entries.split_off(start) {
             match entry {

@@ -10,7 +10,7 @@ mod plan;
 use std::collections::HashSet;
 use std::sync::Arc;
 
-pub(crate) use plan::Naming;
+pub(crate) use plan::{Naming, Search};
 use plan::{OnDuplicate, Probe, Role, Sought};
 
 use tidegate_sql::ErrorCode;
@@ -18,7 +18,7 @@ use tidegate_sql::ErrorCode;
 use crate::adapter::Connection;
 use crate::error::{Error, Result};
 use crate::locking::manager::Locks;
-use crate::locking::table::{Claim, Mode, Owner, Resource};
+use crate::locking::table::{Claim, Mode, Name, Owner, Resource};
 use crate::result::Params;
 use crate::statement_gate::SessionValues;
 use crate::threads::access::Table;
@@ -66,6 +66,11 @@ impl Asking<'_> {
                 (true, false) => {}
             }
         }
+        if self.locks_sources {
+            for (table, probe) in &naming.scanned {
+                self.lock_scanned(table, probe.as_ref(), &mut needs)?;
+            }
+        }
         let (checks, on_duplicate) = (self.checks_foreign_keys, naming.on_duplicate);
         let mode_of = |role| match (role, on_duplicate) {
             (Role::Parent, _) => checks.then_some(Mode::Shared),
@@ -106,8 +111,7 @@ impl Asking<'_> {
         let (table, is_shared) = (&sought.table, self.is_shared(&sought.table));
         if self.keeps || is_shared {
             let rows = self.ask(&sought.rows)?;
-            let ids = rows.iter().filter_map(|row| row.first()?.as_integer());
-            let all = ids.map(|id| Resource::Row(table.name.clone(), id));
+            let all = ids_of(&rows).map(|id| Resource::Row(table.name.clone(), id));
             match rows.len() > ROWS_MAX {
                 true => (needs.kept).push(Resource::Table(table.name.clone()).claim(mode)),
                 false => needs.kept.extend(all.map(|row| row.claim(mode))),
@@ -164,24 +168,102 @@ impl Asking<'_> {
         (self.locks).with_table(|locks| locks.is_shared(self.owner, &table.name))
     }
 
-    /// No rows if it fails: what is wrong with the statement is for its own run to tell.
+    /// Locks the rows that a write reads from a table without naming them. Without a probe it reads all.
+    fn lock_scanned(
+        &mut self,
+        table: &Name,
+        probe: Option<&Probe>,
+        needs: &mut Needs,
+    ) -> Result<()> {
+        let ids = probe.map(|it| self.ask(it)).transpose()?;
+        match ids.filter(|rows| rows.len() <= ROWS_MAX) {
+            Some(rows) => {
+                let all = ids_of(&rows).map(|id| Resource::Row(table.clone(), id));
+                needs.kept.extend(all.map(|row| row.claim(Mode::Shared)));
+            }
+            None => (needs.kept).push(Resource::Table(table.clone()).claim(Mode::Shared)),
+        }
+        Ok(())
+    }
+
     fn ask(&mut self, probe: &Probe) -> Result<Vec<Vec<Value>>> {
-        let values = self.params.positional.iter().take(probe.parameters);
+        let values = probe.values_of(self.params);
+        probe.ask(values, self.connection, self.cancel, self.limits)
+    }
+}
+
+impl Naming {
+    /// Returns the rows on which alone a query depends, if it names them by a key and all of them exist.
+    pub(crate) fn all_rows(
+        &self,
+        connection: &mut Connection,
+        params: &Params,
+        cancel: &Arc<Cancel>,
+        limits: RunLimits,
+    ) -> Result<Option<(&Name, Vec<i64>)>> {
+        let (Some(keys), [sought]) = (self.only_keys, self.sought.as_slice()) else {
+            return Ok(None);
+        };
+        let rows = (sought.rows).ask(sought.rows.values_of(params), connection, cancel, limits)?;
+        let ids = Vec::from_iter(ids_of(&rows));
+        Ok((ids.len() as u64 == keys).then_some((&sought.table.name, ids)))
+    }
+}
+
+impl Search {
+    /// Returns those of a statement's values that its condition needs.
+    pub(crate) fn values_of(&self, params: &Params) -> Vec<Value> {
+        let values = params.positional.iter().take(self.test.parameters - 1);
+        values.cloned().collect()
+    }
+
+    /// Returns whether a row exists and meets the condition.
+    pub(crate) fn finds(
+        &self,
+        id: i64,
+        values: &[Value],
+        connection: &mut Connection,
+        cancel: &Arc<Cancel>,
+        limits: RunLimits,
+    ) -> Result<bool> {
+        let values = [values, &[id.into()]].concat();
+        Ok(!(self.test.ask(values, connection, cancel, limits)?).is_empty())
+    }
+}
+
+impl Probe {
+    fn values_of(&self, params: &Params) -> Vec<Value> {
+        let values = params.positional.iter().take(self.parameters);
+        values.cloned().collect()
+    }
+
+    /// No rows if it fails: what is wrong with the statement is for its own run to tell.
+    fn ask(
+        &self,
+        values: Vec<Value>,
+        connection: &mut Connection,
+        cancel: &Arc<Cancel>,
+        limits: RunLimits,
+    ) -> Result<Vec<Vec<Value>>> {
         let statement = Statement {
-            inspected: probe.known.clone(),
+            inspected: self.known.clone(),
             rewritten: None,
             report: None,
-            params: Params::positional(Vec::from_iter(values.cloned())),
+            params: Params::positional(values),
             want_rows: true,
             values: SessionValues::default(),
-            cancel: self.cancel.clone(),
+            cancel: cancel.clone(),
         };
-        let ran = statement::run(self.connection, &statement, self.limits);
-        let has_ended = self.connection.is_broken() || self.connection.is_autocommit();
+        let ran = statement::run(connection, &statement, limits);
+        let has_ended = connection.is_broken() || connection.is_autocommit();
         match ran {
             Ok(result) => Ok(result.rows),
             Err(error) if has_ended || error.code() == ErrorCode::Interrupt => Err(error),
             Err(_) => Ok(Vec::new()),
         }
     }
+}
+
+fn ids_of(rows: &[Vec<Value>]) -> impl Iterator<Item = i64> {
+    rows.iter().filter_map(|row| row.first()?.as_integer())
 }

@@ -75,7 +75,10 @@ pub(crate) fn run(
         let naming = Naming::of(connection, facts, known)?;
         check_named(asking(shared, connection, job, limits).before(naming, Mode::Exclusive)?)?;
     }
-    if !is_of_rows || !access.written.iter().any(has_locked_rows) {
+    let has_locks = |table: &Name| {
+        has_locked_rows(table) || !shared.ranges.of_others(job.owner, table).is_empty()
+    };
+    if !is_of_rows || !access.written.iter().any(has_locks) {
         let run = |c: &mut Connection| clearing::run(c, ledger, gate, statement, limits, rows_min);
         let run = || lone_drops::run(connection, facts.of_gate(), statement, run);
         return Recording::with_ids_from(first_id).play(run);
@@ -100,7 +103,11 @@ pub(crate) fn run(
             check_named(asking(shared, connection, job, limits).after_error(naming, error)?)?;
         }
         check(&match Touched::since(connection, &mut mark)? {
-            Some(rows) => rows.write_claims(connection, facts)?,
+            Some(rows) => {
+                let asker = (job.owner, &job.statement.cancel, limits);
+                let entered = shared.ranges.entered(&rows, connection, asker)?;
+                [rows.write_claims(connection, facts)?, entered].concat()
+            }
             None => access.claims(Mode::IntentShared, Mode::Exclusive),
         })?;
         Ok(outcome)

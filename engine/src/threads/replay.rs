@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use crate::adapter::Connection;
 use crate::change::Seq;
 use crate::error::{Error, Result};
 use crate::locking::table::Name;
@@ -27,6 +28,8 @@ pub(crate) struct Replay<'a> {
     pub(crate) chosen: Option<&'a [bool]>,
     /// In a shared commit: the end of what other transactions have written.
     pub(crate) from: Option<Seq>,
+    /// The plain reads that others may have changed are repeated too, each in its place.
+    pub(crate) checks_reads: bool,
 }
 
 impl Journal {
@@ -34,6 +37,19 @@ impl Journal {
     pub(crate) fn touched(&mut self, transaction: &mut Transaction<'_>) -> Result<Option<Touched>> {
         let before = transaction.head_before().ok_or(Error::Closed)?;
         Touched::since(transaction.parts().0, self.mark.get_or_insert(before))
+    }
+
+    /// Returns the digest of those rows, however many they are.
+    pub(crate) fn digest_of_touched(&mut self, transaction: &mut Transaction<'_>) -> Result<u128> {
+        let before = transaction.head_before().ok_or(Error::Closed)?;
+        let ((connection, facts), mut digest) = (transaction.parts(), 0_u128);
+        loop {
+            let (rows, are_all) = Touched::next(connection, self.mark.get_or_insert(before))?;
+            digest = digest.rotate_left(1) ^ rows.digest(connection, facts)?;
+            if are_all {
+                return Ok(digest);
+            }
+        }
     }
 
     /// After a ROLLBACK TO the log gives its positions again.
@@ -55,6 +71,10 @@ impl Journal {
         let mut entries = std::mem::take(&mut self.entries);
         let mut outcome = Ok(true);
         for at in (0..entries.len()).filter(|at| replay.chosen.is_none_or(|chosen| chosen[*at])) {
+            outcome = self.check_reads(at, transaction, replay);
+            if !matches!(outcome, Ok(true)) {
+                break;
+            }
             outcome = match &mut entries[at] {
                 Entry::Statement(recorded) => self.repeat(recorded, transaction, replay),
                 Entry::Refused(sql) => Ok(transaction.describe(sql).is_err()),
@@ -68,11 +88,44 @@ impl Journal {
             break;
         }
         self.entries = entries;
+        if matches!(outcome, Ok(true)) {
+            outcome = self.check_reads(self.entries.len(), transaction, replay);
+        }
         if matches!(outcome, Ok(true)) && replay.chosen.is_none() {
-            self.is_unchecked = false;
-            (self.cost, self.suspects) = (started.elapsed(), Default::default());
+            (self.is_unchecked, self.suspects) = (false, Default::default());
+            if !replay.checks_reads {
+                self.cost = started.elapsed();
+            }
         }
         outcome
+    }
+
+    /// For a transaction that has only read: returns whether each read gives the same answer on another connection.
+    pub(crate) fn has_same_answers(
+        &mut self,
+        transaction: &mut Transaction<'_>,
+        connection: &mut Connection,
+        cancel: &Arc<Cancel>,
+        time_left: Duration,
+    ) -> bool {
+        let is_same = |entry: &mut Entry| match entry {
+            Entry::Statement(recorded) if matches!(recorded.effect, Effect::Nothing) => {
+                recorded.request.cancel = cancel.clone();
+                let read = || transaction.read_on(connection, &recorded.request, time_left);
+                digest_of(&recorded.recording.play(read)) == recorded.answer
+            }
+            _ => true,
+        };
+        self.pin.is_none() && !self.has_written && self.entries.iter_mut().all(is_same)
+    }
+
+    fn check_reads(
+        &mut self,
+        place: usize,
+        transaction: &mut Transaction<'_>,
+        replay: Replay<'_>,
+    ) -> Result<bool> {
+        Ok(!replay.checks_reads || self.reads.check_at(place, transaction, replay)?)
     }
 
     /// False when the rows have changed, or a suspect has appeared beside them.
@@ -146,11 +199,7 @@ impl Journal {
         let Some(digest) = recorded.rows else {
             return Ok(true);
         };
-        let Some(rows) = self.touched(transaction)? else {
-            return Ok(false);
-        };
-        let (connection, facts) = transaction.parts();
-        Ok(rows.digest(connection, facts)? == digest)
+        Ok(self.digest_of_touched(transaction)? == digest)
     }
 }
 

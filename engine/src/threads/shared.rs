@@ -30,6 +30,7 @@ use crate::threads::facts::{CurrentFacts, Facts};
 use crate::threads::jobs::WriterJob;
 use crate::threads::lasting::Lasting;
 use crate::threads::queue::{Queue, Refused};
+use crate::threads::ranges::Ranges;
 use crate::threads::read_queue::{self, ReadQueue, Waiting};
 use crate::threads::step::Step;
 use crate::threads::transaction_link::{OpenTransaction, Start};
@@ -78,6 +79,7 @@ pub(crate) struct Shared {
     /// Reads that began while a checkpoint copied pages have prevented the last reset of the log.
     pub(crate) was_overtaken: AtomicBool,
     pub(crate) locks: Locks,
+    pub(super) ranges: Ranges,
     pub(crate) overlap: Overlap,
     pub(crate) head: watch::Sender<Head>,
     pub(crate) floor: watch::Sender<Seq>,
@@ -136,6 +138,7 @@ impl Shared {
             lasting: Lasting::new(options.transactions_max),
             was_overtaken: AtomicBool::new(false),
             locks: Locks::new(tenant.as_deref()),
+            ranges: Ranges::default(),
             overlap: Overlap::of(&store, head),
             head: watch::Sender::new(Head {
                 seq: head,

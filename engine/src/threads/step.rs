@@ -59,6 +59,15 @@ pub(crate) struct Request {
 }
 
 impl Request {
+    /// Returns the memory that it keeps outside itself.
+    pub(crate) fn size_bytes(&self) -> usize {
+        self.sql.len()
+            + self.options.plan.size_bytes()
+            + self.params.size_bytes()
+            + size_of_val(self.params.positional.as_slice())
+            + size_of_val(self.params.named.as_slice())
+    }
+
     /// Moves it out, for a journal.
     pub(crate) fn take(&mut self) -> Self {
         Self {

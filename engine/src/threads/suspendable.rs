@@ -11,11 +11,12 @@
 //! transaction is then suspended again at once: it is never pinned or committed in that state.
 //!
 //! This file has what all kinds share; `serial`, `concurrent` and `locking_reads` say which locks each kind takes, and
-//! `claims` how it gets them.
+//! `claims` how it gets them. `plain_reads` keeps the reads of REPEATABLE READ at one moment.
 
 mod claims;
 mod concurrent;
 mod locking_reads;
+mod plain_reads;
 mod serial;
 
 use std::collections::HashSet;
@@ -33,6 +34,7 @@ use crate::locking::table::{Claim, Resource, Scope, TURN, YieldsTo};
 use crate::locking::{Isolation, OnLocked};
 use crate::result::ResultSet;
 use crate::statement_gate::Kind;
+use crate::statement_options::Repeatable;
 use crate::threads::access::Pin;
 use crate::threads::cancel::Cancel;
 use crate::threads::journal::{Effect, Entry, Journal, Recorded, Written, digest_of};
@@ -179,6 +181,11 @@ impl<'a> Suspendable<'a> {
     pub(crate) fn run(&mut self, mut request: Request, time_left: Duration) -> Result<Reply> {
         self.is_impatient = request.options.on_locked() != OnLocked::Wait;
         self.journal.is_untimed |= request.options.is_untimed;
+        if let Some(Repeatable::Earlier { position, digest }) = request.options.repeatable {
+            self.note_earlier_read(&mut request, Seq::new(position), digest);
+            let (result, values) = (ResultSet::default(), request.values);
+            return Ok(Reply { result, values });
+        }
         let chosen = self.entries_for(&request);
         // A locking read changes these.
         let asked = (chosen.is_some()).then(|| (request.sql.clone(), request.want_rows));
@@ -262,6 +269,7 @@ impl<'a> Suspendable<'a> {
                 time_left,
                 chosen,
                 from: None,
+                checks_reads: false,
             };
             self.resume(replay, &request.cancel, settles)?;
         }
@@ -388,11 +396,7 @@ impl<'a> Suspendable<'a> {
     /// Counts the memory for a statement and its locks. Tells why it cannot be in the journal, if that is so.
     fn charge(&mut self, request: &Request, ran: &Ran, locks: usize) -> Result<usize, Pin> {
         let bytes = 2 * size_of::<Recorded>()
-            + request.sql.len()
-            + request.options.plan.size_bytes()
-            + request.params.size_bytes()
-            + size_of_val(request.params.positional.as_slice())
-            + size_of_val(request.params.named.as_slice())
+            + request.size_bytes()
             + ran.recording.size_bytes()
             + locks * LOCK_BYTES;
         if !self.transaction.is_replayable() {

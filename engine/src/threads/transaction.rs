@@ -8,8 +8,8 @@
 //! A plain BEGIN, or a SAVEPOINT that opens a transaction, is only noted until the first
 //! read or write, because the engine's SAVEPOINT would take a snapshot at once. A first write
 //! so begins as an immediate transaction on the newest state. If the transaction has read, and
-//! another transaction has committed since, the engine refuses the write, and the client is told that
-//! its snapshot is stale.
+//! another transaction has committed since, its reads are repeated. If one differs, the engine refuses the write, and the
+//! client is told that its snapshot is stale.
 //!
 //! Some errors make the engine roll everything back, reads' errors too. So after every
 //! statement it is looked whether the transaction still stands, and if not, the client is
@@ -663,30 +663,56 @@ impl<'a> Transaction<'a> {
         outcome
     }
 
-    /// Takes the write lock for the first write.
-    pub(crate) fn start_writing(&mut self, step: &Request) -> Result<()> {
+    /// Takes the write lock for the first write. If others have committed since its snapshot, `is_unchanged` tells whether
+    /// its reads give the same answers on a connection that sees those commits.
+    pub(crate) fn start_writing(
+        &mut self,
+        step: &Request,
+        is_unchanged: impl FnOnce(&mut Self, &mut Connection) -> bool,
+    ) -> Result<()> {
         let permit = self.take_write_lock(&step.cancel)?;
         if self.state.pending {
             self.begin_now("BEGIN IMMEDIATE")?;
         } else {
-            self.renew_snapshot()?;
+            self.renew_snapshot(is_unchanged)?;
         }
         self.note_writing(Some(permit), &step.cancel)?;
         // The schema may have changed while it waited.
         self.shared.schema_changed.check(step.schema_read_at)
     }
 
-    /// Under the write lock: begins anew if the log has not grown since the snapshot. The engine would call that stale
-    /// after a commit of the node's own, such as a trim of the log.
-    fn renew_snapshot(&mut self) -> Result<()> {
+    /// Runs a read of this transaction on another connection.
+    pub(crate) fn read_on(
+        &mut self,
+        connection: &mut Connection,
+        step: &Request,
+        time_left: Duration,
+    ) -> Result<Reply> {
+        let statement = self.inspect(step, &step.sql)?;
+        let result = statement::run_waiting(connection, &statement, self.limits(time_left))?;
+        let values = step.values;
+        Ok(Reply { result, values })
+    }
+
+    /// Under the write lock: begins anew if nothing that it has read has changed. The engine calls a snapshot stale after
+    /// any commit, even after a trim of the log.
+    fn renew_snapshot(
+        &mut self,
+        is_unchanged: impl FnOnce(&mut Self, &mut Connection) -> bool,
+    ) -> Result<()> {
         let newest = self.shared.head.borrow().seq;
-        if self
-            .state
-            .reading
-            .as_ref()
-            .is_none_or(|it| it.head != newest)
-        {
+        let Some(seen) = self.state.reading.as_ref().map(|it| it.head) else {
             return Ok(());
+        };
+        if seen != newest {
+            // The snapshot stays open meanwhile: as in SQLite, a transaction that cannot write may go on reading.
+            let mut reader = self.shared.store.reader()?;
+            let has_same_schema = self.facts()?.are_of(&mut reader)?;
+            let may_renew = has_same_schema && is_unchanged(self, &mut reader);
+            self.shared.retire(reader);
+            if !may_renew {
+                return Ok(());
+            }
         }
         self.roll_back();
         let begun = self.begin_now("BEGIN IMMEDIATE");

@@ -118,11 +118,11 @@ impl OpenTransaction {
     }
 
     /// Looks at its journal, if it is suspended.
-    pub(crate) fn when_suspended<T>(&self, look: impl FnOnce(&Journal) -> T) -> Option<T> {
+    pub(crate) fn when_suspended<T>(&self, look: impl FnOnce(&mut Journal) -> T) -> Option<T> {
         self.link
             .lock_suspended()
-            .as_ref()
-            .map(|start| look(&start.journal))
+            .as_mut()
+            .map(|start| look(&mut start.journal))
     }
 
     /// Why the transaction is no longer there.

@@ -306,11 +306,11 @@ impl Life<'_, '_> {
         let (journal, owner) = (self.transaction.journal(), self.inbox.holder.owner);
         let keeps_write_lock =
             self.transaction.is_writing() && (journal.pin.is_some() || !journal.may_yield);
+        let keeps_locks = journal.isolation.locks_named_rows()
+            && journal.pin.is_none()
+            && !self.shared.options.ends_old_holders;
         (keeps_write_lock && self.shared.writes.has(WriterJob::is_awaited))
-            || self
-                .shared
-                .locks
-                .with_table(|table| table.is_awaited(owner))
+            || (!keeps_locks && (self.shared.locks).with_table(|table| table.is_awaited(owner)))
     }
 
     fn idle_limit(&self) -> Duration {

@@ -1186,6 +1186,15 @@ pub struct SessionOptions {
     /// The statement frees its transaction from the time limits.
     #[prost(bool, tag = "12")]
     pub is_untimed: bool,
+    /// The read must agree with the other reads of its transaction that have this option.
+    #[prost(bool, tag = "13")]
+    pub is_repeatable: bool,
+    /// If this is present, such a read has already run in the snapshot of this position, and is only noted.
+    #[prost(uint64, optional, tag = "14")]
+    pub earlier_position: ::core::option::Option<u64>,
+    /// The digest of the rows that it gave there.
+    #[prost(fixed64, optional, tag = "15")]
+    pub earlier_digest: ::core::option::Option<u64>,
 }
 /// MySQL's USE, FORCE or IGNORE INDEX for one table.
 #[derive(Clone, PartialEq, ::prost::Message)]

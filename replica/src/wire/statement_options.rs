@@ -5,7 +5,8 @@ use tidegate_engine::functions::errors::Code;
 use tidegate_engine::functions::report::{Counts, Report};
 use tidegate_engine::functions::warnings::{KEPT_MAX, Level, Warnings};
 use tidegate_engine::statement_options::{
-    Extent, Hint, LockMode, OnLocked, OnWarning, Piece, PlanOptions, ReadLocks, Switches,
+    Extent, Hint, LockMode, OnLocked, OnWarning, Piece, PlanOptions, ReadLocks, Repeatable,
+    Switches,
 };
 use tidegate_proto::peer::v1 as pb;
 
@@ -34,6 +35,10 @@ const ON_LOCKED: [(OnLocked, i32); 2] = [
 /// An ordinary statement has no options on the wire.
 pub(super) fn put_options(options: &StatementOptions) -> Option<pb::SessionOptions> {
     let (plan, switches, locks) = (&options.plan, options.plan.switches, options.locks);
+    let (earlier_position, earlier_digest) = match options.repeatable {
+        Some(Repeatable::Earlier { position, digest }) => (Some(position), digest),
+        _ => (None, None),
+    };
     (options != StatementOptions::NONE).then(|| pb::SessionOptions {
         legacy_alter_table: switches.legacy_alter_table,
         recursive_triggers: switches.recursive_triggers,
@@ -47,6 +52,9 @@ pub(super) fn put_options(options: &StatementOptions) -> Option<pb::SessionOptio
         piece: put(&PIECES, options.piece),
         is_lasting: options.is_lasting,
         is_untimed: options.is_untimed,
+        is_repeatable: options.repeatable.is_some(),
+        earlier_position,
+        earlier_digest,
     })
 }
 
@@ -73,8 +81,13 @@ pub(super) fn take_options(options: Option<pb::SessionOptions>) -> Result<Statem
         },
         on_locked: on_locked.unwrap_or(OnLocked::Wait),
     });
+    let repeatable = match (options.earlier_position, options.earlier_digest) {
+        (Some(position), digest) => Repeatable::Earlier { position, digest },
+        (None, _) => Repeatable::Now,
+    };
     Ok(StatementOptions {
         plan,
+        repeatable: options.is_repeatable.then_some(repeatable),
         report: take("report", &ON_WARNING, options.report)?,
         locks,
         piece: take("piece", &PIECES, options.piece)?,
@@ -160,7 +173,7 @@ mod tests {
 
     #[test]
     fn each_option_comes_back_as_it_was() {
-        let changes: [fn(&mut StatementOptions); 8] = [
+        let changes: [fn(&mut StatementOptions); 10] = [
             |it| it.plan.switches.legacy_alter_table = true,
             |it| it.plan.switches.recursive_triggers = true,
             |it| it.plan.switches.case_sensitive_like = true,
@@ -169,6 +182,11 @@ mod tests {
             |it| it.piece = Some(Piece::Next),
             |it| it.is_lasting = true,
             |it| it.is_untimed = true,
+            |it| it.repeatable = Some(Repeatable::Now),
+            |it| {
+                let (position, digest) = (0, Some(7));
+                it.repeatable = Some(Repeatable::Earlier { position, digest });
+            },
         ];
         for (change, (extent, _)) in changes.into_iter().zip(EXTENTS.into_iter().cycle()) {
             let mut options = StatementOptions::locking(extent, LockMode::Shared, OnLocked::Skip);

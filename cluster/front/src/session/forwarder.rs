@@ -8,7 +8,6 @@ use parking_lot::Mutex;
 use tidegate_engine::ErrorCode;
 use tidegate_engine::protocol::Members;
 use tidegate_engine::{Lease, Params, Role, Seq};
-use tidegate_node::config::Transactions;
 use tidegate_node::mounted::EngineSlot;
 use tidegate_node::status::StatusReceiver;
 use tidegate_proto::peer::v1::SessionKill;
@@ -21,6 +20,7 @@ use tidegate_replica::wire::{Call, Terms};
 use tokio_util::sync::CancellationToken;
 use tonic::transport::Channel;
 
+use super::DefaultTransactions;
 use super::currency::Currency;
 use super::handover::Gap;
 use super::not_ready;
@@ -71,8 +71,7 @@ pub struct Forwarder {
     pub(super) engine: EngineSlot,
     settings: Settings,
     pub(super) limits: ForwardLimits,
-    /// What the sessions begin with.
-    pub(crate) transactions: Transactions,
+    pub(crate) transactions: DefaultTransactions,
     pub currency: Currency,
     /// This node stops, and applies nothing more.
     pub(super) stopping: CancellationToken,
@@ -112,7 +111,7 @@ impl Forwarder {
             engine,
             settings,
             limits,
-            transactions: Transactions::default(),
+            transactions: DefaultTransactions::default(),
             stopping,
             client: tokio::sync::Mutex::default(),
             idle: Mutex::default(),
@@ -126,7 +125,7 @@ impl Forwarder {
 
     /// The same for sessions that begin with these transactions.
     #[must_use]
-    pub fn with_transactions(self, transactions: Transactions) -> Self {
+    pub fn with_transactions(self, transactions: DefaultTransactions) -> Self {
         Self {
             transactions,
             ..self

@@ -223,7 +223,7 @@ impl MysqlServer {
             ("max_connections", self.config.connections_max.to_string()),
             (
                 "tidegate_transactions",
-                self.front.transactions().as_str().to_owned(),
+                self.front.transactions().of_mysql().as_str().to_owned(),
             ),
             ("port", port.unwrap_or_default().to_string()),
         ];

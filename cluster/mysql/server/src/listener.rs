@@ -24,8 +24,10 @@ use super::MysqlServer;
 use super::counts::COUNTS;
 use super::handshake::{Link, enter};
 
-/// A connection on which nothing was heard for so long is probed, and closed when nobody answers.
-const PROBED_AFTER: Duration = Duration::from_secs(60);
+/// A connection on which nothing was heard for so long is probed, and again after each such time.
+const PROBED_AFTER: Duration = Duration::from_secs(10);
+/// It is closed after so many probes without an answer, so that a client that has vanished loses its locks within a minute.
+const PROBES: u32 = 4;
 /// A client that is turned away listens for so long at most.
 const TOLD_MAX: Duration = Duration::from_secs(2);
 /// So many are told why at once; others are closed without a word.
@@ -116,7 +118,9 @@ fn prepare(socket: &tokio::net::TcpStream) {
     if let Err(error) = socket.set_nodelay(true) {
         tracing::debug!(%error, "TCP_NODELAY");
     }
-    let keep_alive = TcpKeepalive::new().with_time(PROBED_AFTER);
+    let keep_alive = (TcpKeepalive::new().with_time(PROBED_AFTER))
+        .with_interval(PROBED_AFTER)
+        .with_retries(PROBES);
     if let Err(error) = SockRef::from(socket).set_tcp_keepalive(&keep_alive) {
         tracing::debug!(%error, "SO_KEEPALIVE");
     }

@@ -1,17 +1,19 @@
 //! Locking reads, in the engine's terms.
 
 use tidegate_engine::locking::{Extent, LockMode, OnLocked, ReadLocks};
+use tidegate_engine::statement_options::Repeatable;
 use tidegate_engine::{StatementOptions, names};
 use tidegate_mysql_dialect::row_plan::{RowPlan, Work};
 use tidegate_mysql_dialect::{Action, Answers, Definitions, Plan, Step, Translation};
 use tidegate_mysql_wire::uses::{Locking, Uses};
 
+use super::statement::step;
 use super::verb::Verb;
 
 /// The fields of [`ReadLocks`].
 type Clause = (Extent, LockMode, OnLocked);
 
-/// Makes locking reads of the steps that need locks.
+/// Makes locking reads of the steps that need locks, and repeatable reads of the steps of a plain query.
 pub(super) fn mark_locking_reads(verb: Verb, made: &mut Translation) {
     let outline = &mut made.outline;
     let clause = outline
@@ -34,7 +36,11 @@ pub(super) fn mark_locking_reads(verb: Verb, made: &mut Translation) {
         Some((.., OnLocked::Fail)) => OnLocked::Fail,
         _ => OnLocked::Wait,
     };
+    let is_plain_query = verb == Verb::Reads && clause.is_none() && !outline.reads_no_table;
     for step in steps {
+        if is_plain_query && !step::writes(step) && !step.explains() {
+            step.options.repeatable = Some(Repeatable::Now);
+        }
         let (extent, mode, on_locked) = match (&step.answers, clause) {
             // Whichever step has the query.
             (_, Some((_, mode, _)))

@@ -28,7 +28,7 @@ mod run;
 mod safe_updates;
 mod set;
 mod sleep;
-mod step;
+pub(crate) mod step;
 mod temporary;
 mod used_variables;
 

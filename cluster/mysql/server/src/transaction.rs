@@ -110,6 +110,10 @@ pub(crate) struct Current {
     is_concurrent: bool,
     /// While a concurrent one has neither written nor locked.
     reading: Option<Reading>,
+    /// It has begun to write at REPEATABLE READ, so the engine keeps its plain reads at one moment.
+    checks_reads: bool,
+    /// The engine does not know yet what it has read before that, in the snapshot of this position.
+    earlier: Option<Box<(Reading, u64)>>,
 }
 
 impl Transaction {
@@ -132,6 +136,7 @@ impl Transaction {
     fn note_begin(&mut self, session: &Session, kind: Begin, is_concurrent: bool) {
         let own = &mut self.current;
         (own.begun, own.is_concurrent) = (kind, is_concurrent);
+        (own.checks_reads, own.earlier) = (false, None);
         self.note_new_snapshot(session);
     }
 
@@ -364,6 +369,7 @@ impl Transaction {
     pub(crate) async fn end(&mut self, session: &Session, keeps: bool) -> Result<(), MysqlError> {
         self.is_locked = false;
         (self.current.next_read_only, self.current.joined) = (None, None);
+        self.current.earlier = None;
         if let Some(_slot) = self.current.reading.take() {
             self.forget_transaction(session).await;
         }

@@ -20,6 +20,7 @@ FOREIGN_KEYS = "PRAGMA foreign_keys = ON"
 SUSPENSION_SECONDS = 0.02
 # A check of the copies takes longer than a script, so it follows only one in so many.
 SCRIPTS_OF_A_CHECK = 10
+PAUSE_SECONDS = 31
 
 
 class Database:
@@ -29,6 +30,9 @@ class Database:
     def all_wait(self, statements: int) -> bool:
         """Whether so many statements are running, and each waits for a lock. Such a one has had no effect yet."""
         raise NotImplementedError
+
+    def pause(self) -> None:
+        """Waits for longer than the default limits on an idle transaction, if the server has any."""
 
     def before_drop(self) -> None:
         """Is called while the tables have a script's final rows."""
@@ -70,6 +74,9 @@ class Tidegate(Database):
         self.patience = SUSPENSION_SECONDS
         self.has_guessed = False
 
+    def pause(self) -> None:
+        time.sleep(PAUSE_SECONDS)
+
     def before_drop(self) -> None:
         if self.copies and self.scripts % SCRIPTS_OF_A_CHECK == 0:
             self.copies.check_nodes()
@@ -80,6 +87,7 @@ class Tidegate(Database):
         connection: Connection
         if script.mode.is_mysql:
             connection = MySqlConnection(self.node.mysql_port, script.found_rows)
+            level = "DEFAULT" if script.pauses else level
             connection.must(f"SET tidegate_transactions = {level}, innodb_lock_wait_timeout = 100")
         else:
             connection = HranaConnection(self.node.client_port)

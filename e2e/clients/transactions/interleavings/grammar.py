@@ -34,6 +34,8 @@ SHARES = {
 }
 # Transactions of a script, for Hrana and for MySQL. MariaDB cannot follow a long one to its end as often.
 LENGTHS = [(12, 28), (8, 16)]
+# One seed in so many has a pause, which takes as long as all the others.
+PAUSING_SEED = 200
 SAVEPOINTS = ["SAVEPOINT s", "ROLLBACK TO SAVEPOINT s", "RELEASE SAVEPOINT s"]
 
 READ_COMMITTED = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; BEGIN"
@@ -172,4 +174,5 @@ def generate_batches(mode: Mode, seed: int) -> Script:
 
 
 def generate(mode: Mode, seed: int) -> Script:
-    return Grammar(mode, seed).script()
+    pauses = mode is Mode.MYSQL_CONCURRENT and seed % PAUSING_SEED == PAUSING_SEED - 1
+    return replace(Grammar(mode, seed).script(), pauses=pauses)

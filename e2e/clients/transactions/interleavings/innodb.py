@@ -1,7 +1,8 @@
 """Follows a history of concurrent MySQL transactions on MariaDB, statement by statement in the order of the answers.
 
 MariaDB runs at READ COMMITTED, where it has next to no gap locks and reads the latest commit. The plain reads before a
-transaction's first write or lock are compared with the moment of its snapshot instead. No statement waits there: one
+transaction's first write or lock are compared with the moment of its snapshot instead, and at REPEATABLE READ one
+committed state must fit all its plain reads. No statement waits there: one
 that would have to fails at once. The node, which answered at this point, has then passed a lock. That is a failure if
 the statement names a row that another transaction has changed, named or locked. Any other lock of InnoDB, such as on a
 gap or on a row that a scan has only looked at, ends the comparison without a verdict.
@@ -11,7 +12,7 @@ from contextlib import ExitStack
 from itertools import groupby, islice, permutations, product
 from math import factorial, prod
 
-from harness.sessions import LOCK_WAIT_TIMEOUT
+from harness.sessions import LOCK_WAIT_TIMEOUT, Rows
 
 from .connections import Connection
 from .databases import Database, final_rows
@@ -40,6 +41,10 @@ class Follower:
         self.open: list[Transaction] = []
         # What the plain reads of a transaction gave at the moment of its snapshot.
         self.snapshots: dict[Event, Answer] = {}
+        # For each committed state since a transaction's first plain read, what all those reads give there.
+        self.moments: dict[Transaction, list[dict[Event, Answer]]] = {}
+        # Each read has shown these rows of others, and perhaps nothing else.
+        self.seen: dict[Transaction, list[tuple[Event, Rows, bool]]] = {}
         self.round = 0
 
     def follow(self, events: list[Event]) -> Failure | None:
@@ -47,6 +52,9 @@ class Follower:
             self.round = event.answered
             if failure := self.step(event):
                 return failure
+            if event.statement.role is Role.END or not self.transactions[event.transaction].begin:
+                for transaction in self.moments.keys() & self.open:
+                    self.moments[transaction].append(self.plain_reads(transaction))
         self.round += 1
         difference = self.history.final_difference(final_rows(self.outside, self.history.script))
         return Failure("other final rows than on MariaDB", difference) if difference else None
@@ -69,12 +77,34 @@ class Follower:
             if not any(event.agrees_with(answer) for answer in answers):
                 detail = f"{event} gives {event.answer}, on MariaDB {answers[0]}"
                 return Failure(f"another answer than on MariaDB ({event.statement.feature})", detail)
+            if role is Role.READ and transaction.begin == "BEGIN" and not self.has_one_moment(event, transaction):
+                return Failure("reads of two moments", f"{event} gives {event.answer}")
         return None
 
+    def plain_reads(self, transaction: Transaction) -> dict[Event, Answer]:
+        return {it: self.outside.ask(it.mirror) for it in transaction.body if it.statement.role is Role.READ}
+
     def take_snapshot(self, transaction: Transaction) -> None:
-        for event in transaction.body:
-            if event.statement.role is Role.READ:
-                self.snapshots[event] = self.outside.ask(event.mirror)
+        self.snapshots |= self.plain_reads(transaction)
+
+    def has_one_moment(self, event: Event, transaction: Transaction) -> bool:
+        """Notes what a read has shown of the rows of others, and returns whether one state fits all such notes."""
+        if transaction not in self.moments:
+            self.moments[transaction] = [self.plain_reads(transaction)]
+        committed = self.outside.ask(event.mirror)
+        earlier = transaction.body[: transaction.body.index(event)]
+        has_written = any(one.statement.role is Role.WRITE for one in earlier)
+        is_foreign = not has_written or event.agrees_with(committed)
+        if not (event.answer.error or committed.error):
+            rows = [row for row in event.answer.rows if is_foreign or row in committed.rows]
+            self.seen.setdefault(transaction, []).append((event, rows, is_foreign))
+        return any(
+            all(
+                state[one].rows == rows if is_whole else all(row in state[one].rows for row in rows)
+                for one, rows, is_whole in self.seen.get(transaction, [])
+            )
+            for state in self.moments[transaction]
+        )
 
     def read(self, event: Event, transaction: Transaction) -> list[Answer]:
         """The answers that a plain read may have."""

@@ -92,6 +92,8 @@ class Script:
     catalog: tuple[Table, ...]
     steps: tuple[Step, ...]
     found_rows: bool = False
+    # The node's default mode applies, and all sessions pause for longer than its idle limits when the first one waits.
+    pauses: bool = False
 
     @property
     def sessions(self) -> list[str]:

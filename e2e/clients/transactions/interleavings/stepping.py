@@ -47,7 +47,11 @@ class Stepper:
                 self.connections[name] = stack.enter_context(self.database.session(script))
             threads = ThreadPoolExecutor(len(self.connections))
             stack.callback(threads.shutdown, wait=False)
+            pauses = script.pauses
             while self.steps or self.pending:
+                if pauses and self.pending:
+                    pauses = False
+                    self.database.pause()
                 self.round += 1
                 if step := self.next_step():
                     self.steps.remove(step)

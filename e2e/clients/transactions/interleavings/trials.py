@@ -129,6 +129,7 @@ class Trials:
         reference = History(script)
         play(self.innodb, reference)
         theirs = [event.transaction for event in retryable_errors(reference)]
+        self.counts["seeds with more retryable errors than on MariaDB"] += len(errors) > len(theirs)
         for event in sorted(errors, key=lambda event: event.transaction not in theirs)[len(theirs) :]:
             cause = "deadlock" if "a deadlock was found" in event.answer.message else "conflict"
             kind = f"{event.answer.error} {cause}" if event.answer.is_conflict else str(event.answer.error)

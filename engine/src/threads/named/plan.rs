@@ -12,6 +12,7 @@ use turso_parser::token::TokenType;
 use crate::adapter::Connection;
 use crate::ddl::{fold, parse_one};
 use crate::error::Result;
+use crate::locking::table::Name;
 use crate::locking::terms::{Equality, Term, asks_for_change, operands};
 use crate::names;
 use crate::statement_gate::{Inspected, Kind};
@@ -35,6 +36,22 @@ pub(crate) struct Naming {
     /// An UPDATE or DELETE with a join, or a text that was not looked into. InnoDB locks the rows that such a statement
     /// joins at every isolation level, so it must not outlast a change to them.
     pub(crate) may_join: bool,
+    /// The conditions by which it searches single tables.
+    pub(crate) searches: Vec<Arc<Search>>,
+    /// The tables that a write searches without naming a key, each with the query for those rows unless it reads all.
+    pub(super) scanned: Vec<(Name, Option<Probe>)>,
+    /// It is a query that reads nothing but the rows of so many values of a key.
+    pub(super) only_keys: Option<u64>,
+}
+
+/// The condition by which a statement searches one table.
+#[derive(Debug)]
+pub(crate) struct Search {
+    pub(crate) table: Name,
+    /// It gives a row if the row whose id is its last parameter meets the condition.
+    pub(super) test: Probe,
+    /// No further row can matter to a statement that has changed or returned so many.
+    pub(crate) rows_max: u64,
 }
 
 /// A query with the first so many parameters of the statement.
@@ -111,6 +128,8 @@ struct Planner<'a> {
     /// The table of an UPDATE or DELETE.
     target: Option<String>,
     is_write: bool,
+    /// The present SELECT, or one around it, has a LIMIT.
+    is_limited: bool,
 }
 
 /// A table with the name that it goes by.
@@ -135,6 +154,7 @@ impl Naming {
             naming: Self::default(),
             target: None,
             is_write: known.kind != Kind::Read,
+            is_limited: false,
         };
         if !known.uses_session_values
             && !STATEFUL.iter().any(|name| known.sql.contains(name))
@@ -142,6 +162,9 @@ impl Naming {
             && let Ok(statement) = parse_one(&known.sql)
         {
             planner.statement(&statement)?;
+            if planner.is_write || selects_in(&known.sql) != 1 {
+                planner.naming.only_keys = None;
+            }
         } else {
             planner.naming.may_join = true;
         }
@@ -167,9 +190,6 @@ impl Source {
 
 impl Planner<'_> {
     fn probe(&self, sql: &str) -> Probe {
-        let number = |(kind, place): (TokenType, Range<usize>)| {
-            (kind == TokenType::TK_VARIABLE).then(|| sql[place][1..].parse().ok())?
-        };
         let mut known = Known::new(Inspected {
             kind: Kind::Read,
             sql: format!("{sql} LIMIT {}", ROWS_MAX + 1),
@@ -178,7 +198,7 @@ impl Planner<'_> {
         });
         known.plans = Some(self.facts.plans(Vec::new()));
         Probe {
-            parameters: words(sql).filter_map(number).max().unwrap_or(0),
+            parameters: parameters_of(sql),
             known: Arc::new(known),
         }
     }
@@ -195,7 +215,8 @@ impl Planner<'_> {
                 let conditions = conjuncts(where_clause.as_deref());
                 if let Some(source) = self.written(tbl_name)? {
                     self.target = Some(fold(&source.table.name));
-                    self.seek(&source, &conditions, Place::Alone);
+                    let keys = self.seek(&source, &conditions, Place::Alone);
+                    self.search(&source, &conditions, keys);
                 }
                 self.subqueries(&conditions)
             }
@@ -252,7 +273,11 @@ impl Planner<'_> {
         } else {
             Place::Alone
         };
-        if !self.seek(&source, found, place) && finds_more {
+        let keys = self.seek(&source, found, place);
+        if update.from.is_none() {
+            self.search(&source, found, keys);
+        }
+        if keys.is_none() && finds_more {
             let with = with.map_or_else(String::new, ToString::to_string);
             let sql = format!("{with} {}{from} WHERE {}", source.ids(), all_of(found));
             self.naming.sought.push(Sought {
@@ -284,7 +309,7 @@ impl Planner<'_> {
         self.offer(table, &columns, (with, &rows), Some(&is_set))?;
         if let Some(from) = &update.from {
             self.naming.may_join = true;
-            self.from(from, &all)?;
+            self.from(from, &all, false)?;
         }
         self.subqueries(&all)
     }
@@ -369,6 +394,8 @@ impl Planner<'_> {
     }
 
     fn select(&mut self, select: &Select) -> Result<()> {
+        let was_limited = self.is_limited;
+        self.is_limited |= select.limit.is_some();
         let tables = select.with.iter().flat_map(|with| &with.ctes);
         for table in tables.filter(|_| self.is_write).collect::<Vec<_>>() {
             self.select(&table.select)?;
@@ -381,13 +408,15 @@ impl Planner<'_> {
                 ..
             } = core
             {
-                self.from(from, &conjuncts(where_clause.as_deref()))?;
+                self.from(from, &conjuncts(where_clause.as_deref()), true)?;
             }
         }
+        self.is_limited = was_limited;
         Ok(())
     }
 
-    fn from(&mut self, from: &FromClause, conditions: &[&Expr]) -> Result<()> {
+    /// `is_whole` is false for the FROM of an UPDATE, which is joined with its target.
+    fn from(&mut self, from: &FromClause, conditions: &[&Expr], is_whole: bool) -> Result<()> {
         self.naming.may_join |= self.target.is_some() && !from.joins.is_empty();
         let mut conditions = conditions.to_vec();
         for join in &from.joins {
@@ -406,7 +435,11 @@ impl Planner<'_> {
                 SelectTable::Table(name, alias, _) => {
                     let alias = alias.as_ref().map_or(&name.name, |alias| alias.name());
                     if let Some(source) = self.source(name, alias.as_str())? {
-                        self.seek(&source, &conditions, place);
+                        let keys = self.seek(&source, &conditions, place);
+                        if is_whole && from.joins.is_empty() {
+                            self.naming.only_keys = keys;
+                            self.search(&source, &conditions, keys);
+                        }
                     }
                 }
                 SelectTable::Select { select, .. } if self.is_write => self.select(select)?,
@@ -425,8 +458,38 @@ impl Planner<'_> {
         Ok(())
     }
 
-    /// Notes the key that these conditions name. False if they name none.
-    fn seek(&mut self, source: &Source, conditions: &[&Expr], place: Place) -> bool {
+    /// Notes the search of a table that is joined with no other. It names so many `keys`, if it names any.
+    fn search(&mut self, source: &Source, conditions: &[&Expr], keys: Option<u64>) {
+        let (table, condition) = (&source.table, all_of(conditions));
+        if selects_in(&condition) > 0 {
+            return;
+        }
+        let is_source = self.is_write && self.target.as_deref() != Some(&table.name);
+        if is_source && keys.is_none() && !self.is_limited {
+            let rows = format!("{} WHERE {condition}", source.ids());
+            let probe = (!conditions.is_empty()).then(|| self.probe(&rows));
+            self.naming.scanned.push((table.name.clone(), probe));
+        }
+        let (alias, id) = (names::quote(&source.alias), &table.shape.rowid_alias);
+        let (id, last) = (names::quote(id), parameters_of(&condition) + 1);
+        let test = format!(
+            "{} WHERE {alias}.{id} = ?{last} AND {condition}",
+            source.ids()
+        );
+        self.naming.searches.push(Arc::new(Search {
+            table: table.name.clone(),
+            test: self.probe(&test),
+            // InnoDB locks no gap behind the last row of a LIMIT, and the condition cannot tell where that is.
+            rows_max: match (self.is_limited, keys) {
+                (true, _) => 1,
+                (false, Some(keys)) if !is_source => keys,
+                _ => u64::MAX,
+            },
+        }));
+    }
+
+    /// Notes the key that these conditions name, and returns the number of its values.
+    fn seek(&mut self, source: &Source, conditions: &[&Expr], place: Place) -> Option<u64> {
         let table = &source.table;
         let all = conditions
             .iter()
@@ -440,9 +503,7 @@ impl Planner<'_> {
                 key.terms.as_ref()?.iter().map(of_term).collect();
             Some((number, named?))
         });
-        let Some((number, named)) = named else {
-            return false;
-        };
+        let (number, named) = named?;
         let of_key = Vec::from_iter(named.iter().map(|it| it.condition));
         let rows = self.probe(&format!("{} WHERE {}", source.ids(), all_of(&of_key)));
         let values = named.iter().map(|it| {
@@ -465,7 +526,8 @@ impl Planner<'_> {
             is_covered: place == Place::Alone && of_key.len() == conditions.len(),
             keys: Some((number, self.probe(&keys))),
         });
-        true
+        let counts = named.iter().map(|it| it.values.len() as u64);
+        Some(counts.fold(1, u64::saturating_mul))
     }
 
     fn written(&mut self, name: &QualifiedName) -> Result<Option<Source>> {
@@ -497,6 +559,18 @@ fn unfiltered(rows: &Select, resolution: Option<ResolveType>) -> String {
         return table.select.to_string();
     }
     rows.to_string()
+}
+
+/// Returns the highest number of a parameter in a text.
+fn parameters_of(sql: &str) -> usize {
+    let number = |(kind, place): (TokenType, Range<usize>)| {
+        (kind == TokenType::TK_VARIABLE).then(|| sql[place][1..].parse().ok())?
+    };
+    words(sql).filter_map(number).max().unwrap_or(0)
+}
+
+fn selects_in(sql: &str) -> usize {
+    (words(sql).filter(|(kind, _)| *kind == TokenType::TK_SELECT)).count()
 }
 
 fn on_duplicate(resolution: Option<ResolveType>) -> OnDuplicate {

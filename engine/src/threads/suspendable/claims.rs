@@ -19,6 +19,7 @@ use crate::statement_gate::Kind;
 use crate::threads::ids;
 use crate::threads::known::Known;
 use crate::threads::named::{Asking, Naming, Needs};
+use crate::threads::ranges::{RANGES_MAX, Range};
 use crate::threads::step::Request;
 use crate::threads::touched::Touched;
 
@@ -123,6 +124,52 @@ impl Suspendable<'_> {
             true => self.acquire(&kept),
             false => Ok(()),
         }
+    }
+
+    /// Locks the ranges that a statement has searched, in which it has changed or returned so many rows.
+    pub(super) fn lock_ranges(
+        &mut self,
+        request: &Request,
+        known: &Known,
+        found: u64,
+    ) -> Result<(), Stop> {
+        if !self.journal.isolation.locks_ranges() || self.journal.pin.is_some() {
+            return Ok(());
+        }
+        let (connection, facts) = self.transaction.parts();
+        let searches = &Naming::of(connection, facts, known)?.searches;
+        for search in searches.iter().filter(|it| found < it.rows_max) {
+            let range = Range::new(self.holder, search, &request.params);
+            let journal = &mut *self.journal;
+            if journal.ranges.len() < RANGES_MAX
+                && !journal.ranges.iter().any(|it| it.is_like(&range))
+                && journal.charge.grow(range.size_bytes())
+            {
+                self.acquire(&[range.claim(Mode::Exclusive)])?;
+                self.journal.ranges.push(self.shared.ranges.add(range));
+            }
+        }
+        Ok(())
+    }
+
+    /// Before a COMMIT: waits for those who have locked a range in which this transaction had already written.
+    pub(super) fn pass_ranges(
+        &mut self,
+        request: &Request,
+        time_left: Duration,
+    ) -> Result<(), Stop> {
+        let since = self.transaction.head_before();
+        let Some(since) = since.filter(|_| self.journal.pin.is_none()) else {
+            return Ok(());
+        };
+        let asker = (
+            self.holder.owner,
+            &request.cancel,
+            self.transaction.limits(time_left),
+        );
+        let entered =
+            (self.shared.ranges).entered_since(since, self.transaction.parts().0, asker)?;
+        self.pass(&entered)
     }
 
     /// Before a statement of a pinned transaction: where its changes will begin, if they can meet a lock.

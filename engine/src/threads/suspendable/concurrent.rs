@@ -4,7 +4,7 @@
 //! Which others it needs is known only afterwards; if one of them is locked, the statement is undone.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use tidegate_sql::ErrorCode;
 
@@ -98,7 +98,14 @@ impl Suspendable<'_> {
                 self.lock_tables_of_read(&known, locking)?;
             }
             (Kind::Read, None) if self.journal.isolation.reads_committed() => {
-                return Ok(self.transaction.run(request, time_left)?);
+                return match request.options.repeatable {
+                    Some(_) => self.read_repeatably(request, &known, time_left),
+                    None => Ok(self.transaction.run(request, time_left)?),
+                };
+            }
+            (Kind::RollbackTo(_), _) => self.journal.reads.note_undo(),
+            (Kind::Commit, _) if self.journal.has_written => {
+                self.pass_ranges(request, time_left)?
             }
             (Kind::Read, None) => {
                 let pin = self.access(&known, &known.sql)?.pin;
@@ -121,6 +128,7 @@ impl Suspendable<'_> {
     ) -> Result<Reply, Stop> {
         self.shared.schema_changed.check(request.schema_read_at)?;
         let (access, insert) = self.write_access(known)?;
+        self.journal.reads.note_write(&access);
         request.reserves_ids = insert.is_some();
         let (table, chosen) = (
             insert.map(|insert| insert.table),
@@ -166,9 +174,20 @@ impl Suspendable<'_> {
             }
             Ok(_) => Ok(()),
         };
-        match kept
-            .and_then(|()| self.lock_written((request, known), &mut ran, access, table.as_deref()))
-        {
+        let found = ran.outcome.as_ref().ok().map(|reply| reply.result.changes);
+        let locked = kept.and_then(|()| {
+            let written = self.lock_written(
+                (request, known, time_left),
+                &mut ran,
+                access,
+                table.as_deref(),
+            )?;
+            if let Some(found) = found {
+                self.lock_ranges(request, known, found)?;
+            }
+            Ok(written)
+        });
+        match locked {
             Ok(Some(written)) => Ok(self.record(request, &known.kind, ran, Some(written))?),
             Ok(None) => Ok(ran.outcome?),
             // What it has done is in no journal, and must not stay.
@@ -195,15 +214,15 @@ impl Suspendable<'_> {
     /// for which it has reserved ids.
     fn lock_written(
         &mut self,
-        (request, known): (&Request, &Known),
+        (request, known, time_left): (&Request, &Known, Duration),
         ran: &mut Ran,
         access: Arc<Access>,
         reserved: Option<&Table>,
     ) -> Result<Option<(Written, u128)>, Stop> {
+        let mark = self.journal.mark;
         let Some(rows) = self.journal.touched(&mut self.transaction)? else {
-            let tables = access.claims(Mode::IntentShared, Mode::Exclusive);
-            self.lock_and_pin(tables, Some(Pin::Size))?;
-            return Ok(None);
+            self.journal.mark = mark;
+            return self.lock_large_write(request, ran, access, reserved);
         };
         let isolation = self.journal.isolation;
         let stands_for_rows = isolation == Isolation::RowsOnly
@@ -215,6 +234,13 @@ impl Suspendable<'_> {
         }
         let is_used = |id| reserved.is_some_and(|table| rows.contains(&(table.name.clone(), id)));
         let highest_id = ran.recording.settle_ids(is_used);
+        let asker = (
+            self.holder.owner,
+            &request.cancel,
+            self.transaction.limits(time_left),
+        );
+        let entered = (self.shared.ranges).entered(&rows, self.transaction.parts().0, asker)?;
+        self.pass(&entered)?;
         let (connection, facts) = self.transaction.parts();
         let mut claims = rows.write_claims(connection, facts)?;
         let digest = rows.digest(connection, facts)?;
@@ -240,6 +266,42 @@ impl Suspendable<'_> {
             new_locks: locks.filter(|lock| rows.ends_with_undo(lock)).collect(),
         };
         Ok(Some((written, digest)))
+    }
+
+    /// Does the same for a write of too many rows, with locks of whole tables. In a MySQL transaction those of its sources
+    /// keep its replay the same. Rather than wait for them, it pins the transaction.
+    fn lock_large_write(
+        &mut self,
+        request: &Request,
+        ran: &mut Ran,
+        access: Arc<Access>,
+        reserved: Option<&Table>,
+    ) -> Result<Option<(Written, u128)>, Stop> {
+        let mut claims = access.claims(Mode::IntentShared, Mode::Exclusive);
+        self.acquire(&claims)?;
+        let may_yield = self.journal.isolation.locks_named_rows()
+            && access.is_complete()
+            && self.acquire(&access.table_claims()).is_ok();
+        if !may_yield {
+            self.lock_and_pin(claims, Some(Pin::Size))?;
+            return Ok(None);
+        }
+        if let (Some(table), Some(id)) = (reserved, ran.recording.settle_ids(|_| true))
+            && table.autoincrement
+        {
+            self.shared.locks.spend_id(&table.name, id);
+        }
+        let started = Instant::now();
+        let digest = self.journal.digest_of_touched(&mut self.transaction)?;
+        ran.took += started.elapsed();
+        let written = Written {
+            access,
+            images: None,
+            uses_images: false,
+            new_locks: Vec::new(),
+        };
+        let is_admitted = self.admit(request, ran, &mut claims, None)?;
+        Ok(is_admitted.then_some((written, digest)))
     }
 
     pub(super) fn access(&mut self, known: &Known, sql: &str) -> Result<Arc<Access>> {

@@ -137,8 +137,8 @@ impl Suspendable<'_> {
         let ran = self.execute(request, Recording::default(), time_left);
         let found = ran.outcome.as_ref().map_err(Error::clone)?;
         let rows = Touched::of_result(&read.tables, &found.result.rows);
-        if let Some(known) = known.filter(|_| rows.is_empty()) {
-            self.lock_named(request, &known, time_left, |asking, naming| {
+        if let Some(known) = known.as_ref().filter(|_| rows.is_empty()) {
+            self.lock_named(request, known, time_left, |asking, naming| {
                 asking.after_nothing(naming, mode.into())
             })?;
         }
@@ -150,7 +150,11 @@ impl Suspendable<'_> {
         };
         let too_many = (read.may_choose && !are_few).then_some(Pin::Size);
         let watches = self.journal.isolation == Isolation::RowsOnly && are_few && !read.may_choose;
-        let mut reply = if !self.admit(request, &ran, &mut claims, too_many)? {
+        let is_admitted = self.admit(request, &ran, &mut claims, too_many)?;
+        if let Some(known) = &known {
+            self.lock_ranges(request, known, rows.rows().len() as u64)?;
+        }
+        let mut reply = if !is_admitted {
             ran.outcome?
         } else if read.may_choose || watches {
             let (connection, facts) = self.transaction.parts();

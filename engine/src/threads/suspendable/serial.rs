@@ -78,7 +78,11 @@ impl Suspendable<'_> {
     ) -> Result<Reply, Stop> {
         let is_first = !self.transaction.is_open();
         if takes_turn && !is_first {
-            self.transaction.start_writing(request)?;
+            let journal = &mut *self.journal;
+            self.transaction
+                .start_writing(request, |transaction, newest| {
+                    journal.has_same_answers(transaction, newest, &request.cancel, time_left)
+                })?;
         }
         if self.is_writing() && self.is_contended() {
             self.lock_tables(request)?;

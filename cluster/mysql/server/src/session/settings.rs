@@ -115,7 +115,7 @@ impl Session {
                     .set(&name, Some(&long_query_time(&self.server.front).into()));
             }
             "tidegate_transactions" if value.is_none() => {
-                let of_node = Value::from(self.server.front.transactions().as_str());
+                let of_node = Value::from(self.server.front.transactions().of_mysql().as_str());
                 return self.variables.set(&name, Some(&of_node));
             }
             name if ISOLATION.contains(&name) && is_for_next => {

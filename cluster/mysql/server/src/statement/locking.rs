@@ -45,8 +45,8 @@ impl Execution<'_> {
             };
         }
         let is_concurrent = self.session.variables().usual().is_concurrent;
-        // A dump by a serial session, or with a token that only reads, gets a snapshot and blocks no writer.
-        if self.session.only_reads() || !(writes || is_concurrent) {
+        // A token that only reads gets a snapshot, because it must not be able to stop writers.
+        if self.session.only_reads() {
             return self
                 .transaction
                 .lock_by_transaction(self.session, writes)
@@ -81,7 +81,7 @@ impl Execution<'_> {
         });
         let command = LockCommand::LockTables {
             tables: with_tables_of_triggers(self.session, &definitions, named.flatten().collect())?,
-            serial: !is_concurrent,
+            serial: writes && !is_concurrent,
         };
         let limit =
             wait_s

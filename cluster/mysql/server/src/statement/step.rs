@@ -32,6 +32,9 @@ impl Execution<'_> {
         let is_upsert = matches!(step.answers, Answers::Upserted(_));
         let wants_rows = step.must_be_empty || is_upsert || gives_rows(&step.answers);
         let (sql, options) = (step.sql.as_str(), &self.options_of(step, outline));
+        if options.repeatable.is_some() && self.transaction.has_earlier_reads() {
+            Box::pin(self.transaction.pass_on_reads(self.session)).await?;
+        }
         let read_at = outcome.read_at.filter(|_| step.place == Place::Inside);
         let request = Request {
             options,
@@ -116,7 +119,10 @@ impl Execution<'_> {
         let may_switch = writes(step) && !step.is_ddl && step.place == Place::Inside;
         let pending = self.transaction.pending_foreign_keys(self.session);
         let own = pending.filter(|_| may_switch && self.transaction.has_engine_transaction());
-        reporting(step, outline).with_foreign_keys(own)
+        StatementOptions {
+            repeatable: (step.options.repeatable).filter(|_| self.transaction.checks_reads()),
+            ..reporting(step, outline).with_foreign_keys(own)
+        }
     }
 
     async fn take_result(
@@ -252,6 +258,7 @@ pub(super) fn reporting(step: &Step, outline: &Outline) -> StatementOptions {
             true => OnWarning::Fail,
             false => OnWarning::Continue,
         }),
+        repeatable: None,
         ..step.options.clone()
     }
 }
@@ -281,6 +288,6 @@ fn gives_rows(answers: &Answers) -> bool {
     )
 }
 
-pub(super) fn writes(step: &Step) -> bool {
+pub(crate) fn writes(step: &Step) -> bool {
     !gives_rows(&step.answers)
 }

@@ -93,12 +93,15 @@ impl Transaction {
     }
 
     /// Between two commands. A replica's engine does not know of a transaction or a lock on the primary, so the session
-    /// keeps its hold for those. Gives the time after which the primary has ended that transaction.
+    /// keeps its hold for those. Gives the time after which the primary has ended a serial transaction.
     pub(crate) fn rest(&mut self, session: &Session) -> Option<Duration> {
         if self.hold.is_none() || self.holds_locks() {
             return None;
         }
         let is_open = self.has_engine_transaction() && self.current.reading.is_none();
+        if is_open && self.current.is_concurrent {
+            return None;
+        }
         let engine = session.server().front.engine.get().filter(|_| is_open);
         self.hold.take_if(|_| engine.is_none());
         engine.map(|it| it.options().transaction_idle_max.saturating_mul(2))

@@ -5,18 +5,19 @@
 //! then takes a new one and repeats its reads. It goes on if they give the same rows, and ends with 1213 otherwise.
 //!
 //! The snapshot of one WITH CONSISTENT SNAPSHOT is **fixed**: it stands for its moment, and no other takes its place.
-//! Such a transaction repeats its reads when it begins to write.
+//! Such a transaction repeats its reads when it begins to write. Any other passes them on to the engine if it reads again
+//! after that (ADR 477).
 
 use std::sync::Arc;
 
 use tidegate_engine::locking::Isolation;
+use tidegate_engine::statement_options::Repeatable;
 use tidegate_engine::{ResultSet, StatementOptions, Value, names};
 use tidegate_front::retained::Retained;
 use tidegate_mysql_dialect::MysqlError;
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_wire::session_commands::Begin;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
-use xxhash_rust::xxh3::Xxh3;
 
 use super::Transaction;
 use super::engine::Request;
@@ -43,7 +44,7 @@ struct Read {
     sql: String,
     options: StatementOptions,
     values: Vec<Value>,
-    digest: u128,
+    digest: u64,
 }
 
 impl Reading {
@@ -74,6 +75,10 @@ impl Reading {
         Ok(true)
     }
 
+    fn without_slot(self) -> Self {
+        Self { slot: None, ..self }
+    }
+
     fn is_fixed(&self) -> bool {
         matches!(
             self.isolation,
@@ -98,7 +103,7 @@ impl Reading {
                     sql: sql.to_owned(),
                     options: options.clone(),
                     values,
-                    digest: digest(result),
+                    digest: result.digest(),
                 });
             }
             _ => self.reads = None,
@@ -139,6 +144,12 @@ impl Transaction {
         let Some(reading) = self.current.reading.take() else {
             return Ok(());
         };
+        let checks_reads = reading.isolation == Isolation::ReadCommitted;
+        let has_read = reading.reads.as_ref().is_none_or(|it| !it.is_empty());
+        let position = match checks_reads && has_read {
+            true => Some(self.snapshot_position(session).await),
+            false => None,
+        };
         let mut begun = match stays {
             true if self.has_engine_transaction() => Ok(()),
             true => Err(changed()),
@@ -170,8 +181,73 @@ impl Transaction {
             // The client's transaction is as it was.
             self.forget_transaction(session).await;
             self.current.reading = Some(reading);
+            return begun;
         }
-        begun
+        self.current.checks_reads = checks_reads;
+        self.current.earlier =
+            position.map(|position| Box::new((reading.without_slot(), position)));
+        Ok(())
+    }
+
+    /// Returns zero if the snapshot has ended.
+    async fn snapshot_position(&mut self, session: &Session) -> u64 {
+        if !self.has_engine_transaction() {
+            return 0;
+        }
+        let version = self.query(session, "PRAGMA data_version", Vec::new()).await;
+        let version = version
+            .ok()
+            .and_then(|it| it.rows.first()?.first()?.as_integer());
+        version.map_or(0, i64::cast_unsigned)
+    }
+
+    /// Returns whether the engine has to keep the plain reads at one moment.
+    pub(crate) fn checks_reads(&self) -> bool {
+        self.current.checks_reads && self.sees_commits()
+    }
+
+    pub(crate) fn has_earlier_reads(&self) -> bool {
+        self.current.earlier.is_some()
+    }
+
+    /// Tells the engine what the transaction has read before its first write. Most never read again, and are spared this.
+    pub(crate) async fn pass_on_reads(&mut self, session: &Session) -> Result<(), MysqlError> {
+        let Some(mut earlier) = self.current.earlier.take() else {
+            return Ok(());
+        };
+        let passed = self.pass_on(session, &mut earlier).await;
+        if passed.is_err() {
+            self.current.earlier = Some(earlier);
+            self.note_if_lost();
+        }
+        passed
+    }
+
+    async fn pass_on(
+        &mut self,
+        session: &Session,
+        (reading, position): &mut (Reading, u64),
+    ) -> Result<(), MysqlError> {
+        let noting = |options: &StatementOptions, digest| StatementOptions {
+            repeatable: Some(Repeatable::Earlier {
+                position: *position,
+                digest,
+            }),
+            ..options.clone()
+        };
+        let Some(reads) = &mut reading.reads else {
+            let options = noting(StatementOptions::NONE, None);
+            return self.run_as(session, "SELECT 1", &options, &[]).await;
+        };
+        while let Some(read) = reads.last() {
+            let request = Request {
+                options: &noting(&read.options, Some(read.digest)),
+                ..Request::ROWS
+            };
+            (self.execute(session, &read.sql, read.values.clone(), request)).await?;
+            reads.pop();
+        }
+        Ok(())
     }
 
     pub(crate) fn has_fixed_snapshot(&self) -> bool {
@@ -285,7 +361,7 @@ impl Transaction {
                 }
             })?;
             drop(self.take_result_memory());
-            if digest(&again) != read.digest {
+            if again.digest() != read.digest {
                 return Err(changed());
             }
         }
@@ -300,23 +376,6 @@ fn snapshot_slots(session: &Session) -> [Arc<Semaphore>; 2] {
         [all - all.div_ceil(4), all.div_ceil(8).max(1)].map(|count| Arc::new(Semaphore::new(count)))
     });
     slots.clone()
-}
-
-fn digest(result: &ResultSet) -> u128 {
-    let mut hasher = Xxh3::new();
-    for value in result.rows.iter().flatten() {
-        let (tag, number, bytes): (u8, u64, &[u8]) = match value {
-            Value::Null => (0, 0, &[]),
-            Value::Integer(number) => (1, number.cast_unsigned(), &[]),
-            Value::Real(number) => (2, number.to_bits(), &[]),
-            Value::Text(text) => (3, text.len() as u64, text.as_bytes()),
-            Value::Blob(bytes) => (4, bytes.len() as u64, bytes),
-        };
-        hasher.update(&[tag]);
-        hasher.update(&number.to_le_bytes());
-        hasher.update(bytes);
-    }
-    hasher.digest128()
 }
 
 fn changed() -> MysqlError {

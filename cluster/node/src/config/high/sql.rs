@@ -68,8 +68,12 @@ pub struct SqlConfig {
     pub strict_quotes: bool,
     /// Streamed results and dumps have these limits.
     pub streaming: streaming::Limits,
-    /// Sessions begin with this mode.
-    pub transactions: Transactions,
+    /// Sessions begin with this mode. Without one, it depends on their protocol.
+    pub transactions: Option<Transactions>,
+    /// The operator has set `sql.transaction_idle`, so it also ends the holder of a MySQL lock.
+    pub ends_idle_holders: bool,
+    /// The same holds for `sql.transaction_total`.
+    pub ends_old_holders: bool,
 }
 
 /// How transactions that may write relate to each other.
@@ -132,7 +136,9 @@ pub(super) fn sql(read: &mut Reader<'_>) -> SqlConfig {
         query_rewrites: read.flag("sql.query_rewrites"),
         strict_quotes: read.flag("sql.strict_quotes"),
         streaming: streaming_limits(read),
-        transactions: Transactions::parse(&read.text("sql.transactions")).unwrap_or_default(),
+        transactions: Transactions::parse(&read.text("sql.transactions")),
+        ends_idle_holders: read.low.get("sql.transaction_idle").is_some(),
+        ends_old_holders: read.low.get("sql.transaction_total").is_some(),
     }
 }
 

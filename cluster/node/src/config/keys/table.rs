@@ -396,11 +396,11 @@ pub const KEYS: &[Key] = &[
     node(
         "sql.transactions",
         "transactions",
-        Kind::Choice(&["serial", "concurrent"]),
-        "\"serial\"",
+        Kind::Choice(&["auto", "serial", "concurrent"]),
+        "\"auto\"",
         "`serial`: transactions that may write run one after another, and never conflict. `concurrent`: each waits \
-         only for the rows it needs, and may have to be retried; use it for MySQL applications. See \
-         docs/transactions.md.",
+         only for the rows it needs, and may have to be retried. `auto`: MySQL sessions are concurrent once no \
+         member runs release 0.5.0, and Hrana's are serial. See docs/transactions.md.",
     ),
     node(
         "sql.transaction_idle",
@@ -408,7 +408,8 @@ pub const KEYS: &[Key] = &[
         Kind::Duration,
         "\"30s\"",
         "Maximum idle time of a transaction that holds a snapshot, and of a concurrent one that others wait for; then \
-         it is rolled back (`TIDEGATE_TXN_TIMEOUT`). Also limits a concurrent session's `LOCK TABLES`.",
+         it is rolled back (`TIDEGATE_TXN_TIMEOUT`). The row and table locks of a concurrent MySQL session have this limit \
+         only if it is set.",
     ),
     node(
         "sql.transaction_permit_idle",
@@ -423,7 +424,8 @@ pub const KEYS: &[Key] = &[
         "transaction-total",
         Kind::Duration,
         "\"60s\"",
-        "Maximum duration of an interactive transaction while other clients wait for it; then it is rolled back.",
+        "Maximum duration of an interactive transaction while other clients wait for it; then it is rolled back. The \
+         row locks of a concurrent MySQL transaction have this limit only if it is set.",
     ),
     node(
         "sql.transactions_max",

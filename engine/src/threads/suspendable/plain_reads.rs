@@ -1,0 +1,147 @@
+//! The plain reads of a concurrent MySQL transaction at REPEATABLE READ. See `snapshot_reads` for the rule.
+
+use std::time::Duration;
+
+use super::{Stop, Suspendable};
+use crate::adapter::recording::Recording;
+use crate::change::Seq;
+use crate::error::{Error, Result};
+use crate::log::meta;
+use crate::threads::journal::is_repeatable;
+use crate::threads::known::Known;
+use crate::threads::named::Naming;
+use crate::threads::replay::Replay;
+use crate::threads::snapshot_reads::{CHANGED_SQL, Read};
+use crate::threads::statement::Reply;
+use crate::threads::step::Request;
+
+/// This query gives the position of a row's last change behind another position.
+const LAST_CHANGE_SQL: &str = "SELECT change_id FROM turso_cdc WHERE change_id > ? AND id = ? \
+                               AND table_name = ? COLLATE NOCASE ORDER BY change_id DESC LIMIT 1";
+/// A read that names more rows is judged by its table, because each row costs a search of the change log.
+const NAMED_ROWS_MAX: usize = 16;
+
+impl Suspendable<'_> {
+    /// Notes a read that the client's node has answered before the first write.
+    pub(super) fn note_earlier_read(
+        &mut self,
+        request: &mut Request,
+        position: Seq,
+        digest: Option<u64>,
+    ) {
+        let known = self.transaction.known(request);
+        let access = known.and_then(|known| self.access(&known, &known.sql));
+        let journal = &mut *self.journal;
+        journal.reads.begin_at(position);
+        let (Ok(access), Some(digest)) = (access, digest) else {
+            return journal.reads.note_unknown_reads();
+        };
+        let read = Read {
+            request: request.take(),
+            recording: Recording::default(),
+            access,
+            digest,
+            place: 0,
+            writes: 0,
+        };
+        journal.reads.remember(read, &mut journal.charge);
+    }
+
+    pub(super) fn read_repeatably(
+        &mut self,
+        request: &mut Request,
+        known: &Known,
+        time_left: Duration,
+    ) -> Result<Reply, Stop> {
+        let access = self.access(known, &known.sql)?;
+        let newest = self.transaction.head_before().ok_or(Error::Closed)?;
+        if let Some(bounds) = self.journal.reads.stretch_to(newest) {
+            let records = self.transaction.parts().0.query_all(CHANGED_SQL, &bounds)?;
+            self.journal.reads.note_stretch(newest, &records);
+        }
+        if self.journal.reads.is_outdated_for(&access)
+            && !self.names_settled_rows(request, known, newest, time_left)?
+        {
+            self.move_moment(request, newest, time_left)?;
+        }
+        let ran = self.execute(request, Recording::default(), time_left);
+        let (reply, journal) = (ran.outcome?, &mut *self.journal);
+        let read = Read {
+            request: request.take(),
+            recording: ran.recording,
+            access,
+            digest: reply.result.digest(),
+            place: journal.entries.len(),
+            writes: journal.reads.writes(),
+        };
+        journal.reads.remember(read, &mut journal.charge);
+        Ok(reply)
+    }
+
+    /// Returns whether a read depends only on rows that are as they were at the moment, or that this transaction has
+    /// written. InnoDB shows those in their newest version too.
+    fn names_settled_rows(
+        &mut self,
+        request: &Request,
+        known: &Known,
+        newest: Seq,
+        time_left: Duration,
+    ) -> Result<bool> {
+        let moment = self.journal.reads.traceable_moment();
+        let limits = self.transaction.limits(time_left);
+        let (connection, facts) = self.transaction.parts();
+        let floor = meta::floor(connection)?;
+        let moment = moment.filter(|it| floor <= *it);
+        let naming = Naming::of(connection, facts, known)?;
+        let found = naming.all_rows(connection, &request.params, &request.cancel, limits)?;
+        let Some((table, ids)) = found.filter(|(_, ids)| ids.len() <= NAMED_ROWS_MAX) else {
+            return Ok(false);
+        };
+        for id in ids {
+            let since = moment.unwrap_or(newest).to_sql();
+            let last = connection
+                .query_all(LAST_CHANGE_SQL, &[since.into(), id.into(), (**table).into()])?;
+            let is_settled = match last.first().and_then(|row| row.first()?.as_integer()) {
+                Some(position) => position > newest.to_sql(),
+                None => moment.is_some(),
+            };
+            if !is_settled {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    /// Moves the moment to the newest commit, or ends the transaction if an earlier read would differ there.
+    fn move_moment(
+        &mut self,
+        request: &Request,
+        newest: Seq,
+        time_left: Duration,
+    ) -> Result<(), Stop> {
+        let replay = Replay {
+            cancel: &request.cancel,
+            time_left,
+            chosen: None,
+            from: None,
+            checks_reads: true,
+        };
+        let reads = &mut self.journal.reads;
+        if !reads.may_move() {
+            return Err(self.conflict().into());
+        }
+        if self.journal.pin.is_some() {
+            match reads.check_in_place(&mut self.transaction, replay) {
+                Ok(true) => {}
+                Err(error) if !is_repeatable(&error) => return Err(error.into()),
+                _ => return Err(self.conflict().into()),
+            }
+        } else if reads.needs_check() {
+            // The writer serves nobody else in between, so the replay begins at the same commit.
+            self.set_aside();
+            self.resume(replay, &request.cancel, false)?;
+        }
+        self.journal.reads.move_to(newest);
+        Ok(())
+    }
+}
