@@ -27,7 +27,6 @@ services:
   n1:
     environment: &mysql
       TIDEGATE_MYSQL_ADDR: 0.0.0.0:3306
-      TIDEGATE_TRANSACTIONS: concurrent
 
   n2:
     environment: *mysql

@@ -13,7 +13,6 @@ pub(crate) mod table;
 pub(crate) mod terms;
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use tidegate_sql::ErrorCode;
@@ -31,10 +30,7 @@ pub const BEGIN_WHOLE: &str = "BEGIN IMMEDIATE TRANSACTION tidegate_whole";
 
 /// This ends the errors of those who wait for the turn, and of those who lose it.
 pub(crate) const TURN_ADVICE: &str = "; serial transactions take turns, but concurrent ones wait only for the rows \
-                                      that they share (--transactions concurrent)";
-
-/// Counts the waits for the turn that a client would notice, in all databases of this process.
-static TURN_WAITS: AtomicU64 = AtomicU64::new(0);
+                                      that they share";
 
 const COMMAND_PREFIX: &str = "PRAGMA tidegate_lock_";
 const GET: &str = "PRAGMA tidegate_lock_get";
@@ -177,15 +173,6 @@ impl Isolation {
             _ => named,
         })
     }
-}
-
-/// Returns how often a statement of this process has waited 100 ms or longer for the turn, or has failed without it.
-pub fn turn_waits() -> u64 {
-    TURN_WAITS.load(Ordering::Relaxed)
-}
-
-pub(crate) fn count_turn_wait() {
-    TURN_WAITS.fetch_add(1, Ordering::Relaxed);
 }
 
 impl LockCommand {

@@ -46,8 +46,8 @@ pub struct DevArgs {
     /// MySQL port of the primary, such as 3306; the replica uses the next one. Default: no MySQL listener
     #[arg(long)]
     mysql_port: Option<u16>,
-    /// Whether transactions run one after another; use `concurrent` for MySQL applications. Default: serial
-    #[arg(long, value_parser = ["serial", "concurrent"])]
+    /// Whether transactions run one after another. By default Hrana's do, and MySQL's do not
+    #[arg(long, value_parser = ["auto", "serial", "concurrent"])]
     transactions: Option<String>,
     /// Enables named databases, as `tidegate db enable` does
     #[arg(long)]

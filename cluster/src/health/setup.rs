@@ -6,12 +6,11 @@ use std::time::Duration;
 use axum::http::Uri;
 use tidegate_access::auth::Scope;
 use tidegate_databases::{DEFAULT, Databases};
+use tidegate_engine::clock;
 use tidegate_engine::store::Synchronous;
-use tidegate_engine::{clock, locking};
 use tidegate_node::bodies::setup::Setup;
 use tidegate_node::bodies::status::Status;
 use tidegate_node::capacity;
-use tidegate_node::config::Transactions;
 
 use super::query::Query;
 use super::{Health, archive, past};
@@ -50,8 +49,6 @@ impl Health {
         };
         setup.recent_epochs = epochs;
         setup.damage_found_ms = past::observe_damage();
-        let is_serial = node.parts().config.sql.transactions == Some(Transactions::Serial);
-        setup.turn_waits = is_serial.then(locking::turn_waits);
         setup.now_ms = clock::now_ms();
         status.setup = Some(setup);
     }

@@ -26,7 +26,7 @@ pair:
 shards: 1
 
 mysql:
-  # Serves MySQL clients on port 3306, and makes `concurrent` the default of sql.transactions.
+  # Serves MySQL clients on port 3306.
   enabled: false
 
 # Sections and keys of tidegate.toml (docs/configuration.md), such as `cluster: {lease: 3s}`. A change restarts the pods.

@@ -9,9 +9,7 @@ import unittest
 from pathlib import Path
 
 from harness.evidence import scratch_directory
-from harness.mysql import MySql
 from harness.servers import Node, managed_cluster, single_node
-from harness.sessions import SqlError
 from harness.waiting import wait_for
 from reviewing import review, setup_of, tidegate, wait_scrubbed
 from test_doctor_faults import fill, restart
@@ -135,18 +133,6 @@ class Past(unittest.TestCase):
             later = review(new.url)
         self.assertIn("A new epoch began", after.notes("failover"))
         self.assertEqual((before.notes("failover"), later.notes("failover")), ("", ""))
-
-    def test_waits_for_the_turn_are_noted_without_changing_the_exit_code(self):
-        with single_node() as node, MySql(node.mysql_port) as holder, MySql(node.mysql_port) as other:
-            wait_scrubbed(node)
-            holder.script("CREATE TABLE job (id INT PRIMARY KEY)", "BEGIN", "INSERT INTO job VALUES (1)")
-            before = review(node.url)
-            self.assertRaises(SqlError, other.run, "SELECT id FROM job FOR UPDATE NOWAIT")
-            after = review(node.url)
-        self.assertEqual(before.notes("settings"), "")
-        self.assertIn("wait for the turn", after.notes("settings"))
-        self.assertIn("--transactions concurrent", json.dumps(after.body["notes"]))
-        self.assertEqual((after.exit_code, after.ranks()), (before.exit_code, before.ranks()))
 
     def test_damage_that_has_healed_is_noted(self):
         with managed_cluster("--lease=3s") as nodes:

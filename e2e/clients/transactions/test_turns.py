@@ -4,7 +4,7 @@ import scenario
 from harness.sessions import DEADLOCK, LOCK_WAIT_TIMEOUT, SqlError
 from harness.waiting import wait_for
 
-ADVICE = "--transactions concurrent"
+ADVICE = "serial transactions take turns"
 FIRST_JOB = "SELECT id FROM job WHERE done = 0 ORDER BY id LIMIT 1 FOR UPDATE"
 # These begin no transaction, or begin one with the first statement about a table.
 IMPLICIT = "SET autocommit = 1", "SET autocommit = 0"

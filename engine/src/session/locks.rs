@@ -20,7 +20,7 @@ use crate::locking::manager::{Charge, LOCK_BYTES, new_owner};
 use crate::locking::table::{
     Claim, Mode, Name, Owner, Resource, Scope, TURN, WRITING, Wake, YieldsTo,
 };
-use crate::locking::{LockCommand, LockMode, OnLocked, TURN_ADVICE, count_turn_wait};
+use crate::locking::{LockCommand, LockMode, OnLocked, TURN_ADVICE};
 use crate::result::{Params, ResultSet};
 use crate::rights::Rights;
 use crate::stats::Family;
@@ -31,8 +31,6 @@ use crate::value::Value;
 
 /// A waiter looks this often whether the holder is beyond its limits, and whether this node still takes writes.
 const POLL: Duration = Duration::from_millis(50);
-/// A wait of this length for the turn counts in [`turn_waits`](crate::locking::turn_waits).
-const TURN_WAIT_COUNTED: Duration = Duration::from_millis(100);
 /// Bytes of the name of a lock.
 const NAME_BYTES_MAX: usize = 192;
 /// Named locks of one session.
@@ -251,9 +249,6 @@ impl Session {
             {
                 return Ok(());
             }
-            if is_turn {
-                count_turn_wait();
-            }
             let lock = shared.locks.describe(waits.owner, &claim);
             return Err(Error::Sql {
                 code: ErrorCode::LockNowait,
@@ -266,13 +261,6 @@ impl Session {
         let timeout = (self.locks.table_timeout.filter(|_| is_table)).or(self.locks.timeout);
         let limit = timeout.unwrap_or(shared.options.permit_wait_max);
         let waited = self.wait(waits, claim.clone(), bytes, limit).await?;
-        if is_turn
-            && waits
-                .first
-                .is_some_and(|it| it.elapsed() >= TURN_WAIT_COUNTED)
-        {
-            count_turn_wait();
-        }
         let lock = || shared.locks.describe(waits.owner, &claim);
         match waited {
             Waited::Retry => Ok(()),

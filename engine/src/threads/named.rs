@@ -10,8 +10,8 @@ mod plan;
 use std::collections::HashSet;
 use std::sync::Arc;
 
+use plan::{Count, OnDuplicate, Probe, Role, Sought};
 pub(crate) use plan::{Naming, Search};
-use plan::{OnDuplicate, Probe, Role, Sought};
 
 use tidegate_sql::ErrorCode;
 
@@ -211,6 +211,18 @@ impl Naming {
 }
 
 impl Search {
+    /// Returns whether a further row could matter to a statement that has changed or returned so many.
+    pub(crate) fn is_open(&self, found: u64, params: &Params) -> bool {
+        found
+            < match self.rows_max {
+                Count::Fixed(rows) => rows,
+                Count::Parameter(at) => {
+                    let rows = params.positional.get(at).and_then(Value::as_integer);
+                    rows.map_or(1, i64::cast_unsigned)
+                }
+            }
+    }
+
     /// Returns those of a statement's values that its condition needs.
     pub(crate) fn values_of(&self, params: &Params) -> Vec<Value> {
         let values = params.positional.iter().take(self.test.parameters - 1);

@@ -20,7 +20,6 @@ pub(super) fn of(cluster: &Cluster, check: Check) -> Vec<Finding> {
         Check::Failover => epochs(cluster, &mut found),
         Check::Disk => damage(cluster, &mut found),
         Check::Limits => quotas(cluster, &mut found),
-        Check::Settings => turns(cluster, &mut found),
         _ => {}
     }
     found.all
@@ -61,19 +60,6 @@ fn damage(cluster: &Cluster, found: &mut Findings) {
         if let Some(age) = age.filter(|age| *age < DAMAGE_SECONDS) {
             let problem = format!("The node found a damaged database {} ago.", span(age));
             let remedy = "Have its disk checked, even if the copy has healed; see docs/damage.md.";
-            found.add(Note, Some(&node.name), &problem, remedy);
-        }
-    }
-}
-
-fn turns(cluster: &Cluster, found: &mut Findings) {
-    for (node, setup) in cluster.setups() {
-        if let Some(count @ 1..) = setup.turn_waits {
-            let problem = format!(
-                "Sessions wait for the turn of serial transactions. Long or failed waits since the node started: {count}."
-            );
-            let remedy =
-                "Start the nodes with `--transactions concurrent`; see docs/transactions.md.";
             found.add(Note, Some(&node.name), &problem, remedy);
         }
     }

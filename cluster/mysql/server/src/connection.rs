@@ -340,6 +340,9 @@ impl Connection {
         if self.is_silent(&command) {
             return Ok(());
         }
+        if !self.transaction.is_pinned() {
+            self.session.follow_upgrade();
+        }
         match command {
             Command::Quit => return Err(Broken::Gone),
             Command::Query(text) => return self.query(text).await,

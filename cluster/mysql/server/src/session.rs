@@ -78,6 +78,8 @@ pub struct Session {
     enforces_grouping: bool,
     /// When the running statement began, this node's definitions may have been older than its reads may be.
     reads_fresh: bool,
+    /// It is serial only because a member may still run release 0.5.0.
+    awaits_upgrade: bool,
     /// The client has ended its transaction with RELEASE.
     is_released: bool,
     /// The time at which `sql.statement_timeout` ends its running programs.
@@ -98,10 +100,13 @@ impl Session {
     }
 
     fn with_activity(server: Arc<MysqlServer>, client: Client, activity: Activity) -> Self {
+        let variables = Variables::new(&server.variables());
+        let has_choice = server.front.transactions().chosen.is_some();
         Self {
             activity,
             reads_fresh: false,
-            variables: Variables::new(&server.variables()),
+            awaits_upgrade: !has_choice && !variables.usual().is_concurrent,
+            variables,
             defaults: Defaults::default(),
             user_variables: UserVariables::new(server.front.bodies.retained()),
             prepared: Prepared::new(server.front.bodies.retained()),

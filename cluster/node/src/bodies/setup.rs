@@ -38,8 +38,6 @@ pub struct Setup {
     pub data_in_memory: bool,
     pub recent_epochs: Option<RecentEpochs>,
     pub damage_found_ms: Option<i64>,
-    /// Counts the long or failed waits for the turn since the node started, if its transactions are serial.
-    pub turn_waits: Option<u64>,
     pub now_ms: i64,
 }
 

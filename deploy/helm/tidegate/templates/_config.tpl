@@ -26,7 +26,6 @@
 {{- end }}
 {{- if $values.mysql.enabled }}
   {{- $_ := set $listen "mysql" "[::]:3306" }}
-  {{- $_ = set $config "sql" (dict "transactions" "concurrent") }}
 {{- end }}
 {{- if $values.backup.enabled }}
   {{- $backup := dict "to" ($values.backup.s3.url | default "/var/backups/tidegate") }}

@@ -51,7 +51,15 @@ pub(crate) struct Search {
     /// It gives a row if the row whose id is its last parameter meets the condition.
     pub(super) test: Probe,
     /// No further row can matter to a statement that has changed or returned so many.
-    pub(crate) rows_max: u64,
+    pub(super) rows_max: Count,
+}
+
+/// A number of rows.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Count {
+    Fixed(u64),
+    /// It is the value of the parameter at this index.
+    Parameter(usize),
 }
 
 /// A query with the first so many parameters of the statement.
@@ -128,8 +136,8 @@ struct Planner<'a> {
     /// The table of an UPDATE or DELETE.
     target: Option<String>,
     is_write: bool,
-    /// The present SELECT, or one around it, has a LIMIT.
-    is_limited: bool,
+    /// The LIMIT of the present SELECT, or of one around it. One that cannot be told counts as 1.
+    limit: Option<Count>,
 }
 
 /// A table with the name that it goes by.
@@ -154,7 +162,7 @@ impl Naming {
             naming: Self::default(),
             target: None,
             is_write: known.kind != Kind::Read,
-            is_limited: false,
+            limit: None,
         };
         if !known.uses_session_values
             && !STATEFUL.iter().any(|name| known.sql.contains(name))
@@ -394,8 +402,13 @@ impl Planner<'_> {
     }
 
     fn select(&mut self, select: &Select) -> Result<()> {
-        let was_limited = self.is_limited;
-        self.is_limited |= select.limit.is_some();
+        let outer = self.limit;
+        self.limit = match (outer, select.limit.as_ref().map(|it| &*it.expr)) {
+            (None, None) => None,
+            (None, Some(Expr::Variable(it))) => Some(Count::Parameter(it.index.get() as usize - 1)),
+            (None, Some(count)) => Some(Count::Fixed(count.to_string().parse().unwrap_or(1))),
+            (Some(_), _) => Some(Count::Fixed(1)),
+        };
         let tables = select.with.iter().flat_map(|with| &with.ctes);
         for table in tables.filter(|_| self.is_write).collect::<Vec<_>>() {
             self.select(&table.select)?;
@@ -411,7 +424,7 @@ impl Planner<'_> {
                 self.from(from, &conjuncts(where_clause.as_deref()), true)?;
             }
         }
-        self.is_limited = was_limited;
+        self.limit = outer;
         Ok(())
     }
 
@@ -465,7 +478,7 @@ impl Planner<'_> {
             return;
         }
         let is_source = self.is_write && self.target.as_deref() != Some(&table.name);
-        if is_source && keys.is_none() && !self.is_limited {
+        if is_source && keys.is_none() && self.limit.is_none() {
             let rows = format!("{} WHERE {condition}", source.ids());
             let probe = (!conditions.is_empty()).then(|| self.probe(&rows));
             self.naming.scanned.push((table.name.clone(), probe));
@@ -480,10 +493,11 @@ impl Planner<'_> {
             table: table.name.clone(),
             test: self.probe(&test),
             // InnoDB locks no gap behind the last row of a LIMIT, and the condition cannot tell where that is.
-            rows_max: match (self.is_limited, keys) {
-                (true, _) => 1,
-                (false, Some(keys)) if !is_source => keys,
-                _ => u64::MAX,
+            rows_max: match (self.limit, is_source) {
+                (Some(limit), false) => limit,
+                (Some(_), true) => Count::Fixed(1),
+                (None, false) => Count::Fixed(keys.unwrap_or(u64::MAX)),
+                (None, true) => Count::Fixed(u64::MAX),
             },
         }));
     }

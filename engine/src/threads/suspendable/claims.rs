@@ -138,7 +138,10 @@ impl Suspendable<'_> {
         }
         let (connection, facts) = self.transaction.parts();
         let searches = &Naming::of(connection, facts, known)?.searches;
-        for search in searches.iter().filter(|it| found < it.rows_max) {
+        for search in searches
+            .iter()
+            .filter(|it| it.is_open(found, &request.params))
+        {
             let range = Range::new(self.holder, search, &request.params);
             let journal = &mut *self.journal;
             if journal.ranges.len() < RANGES_MAX

@@ -99,8 +99,10 @@ impl Suspendable<'_> {
         };
         for id in ids {
             let since = moment.unwrap_or(newest).to_sql();
-            let last = connection
-                .query_all(LAST_CHANGE_SQL, &[since.into(), id.into(), (**table).into()])?;
+            let last = connection.query_all(
+                LAST_CHANGE_SQL,
+                &[since.into(), id.into(), (**table).into()],
+            )?;
             let is_settled = match last.first().and_then(|row| row.first()?.as_integer()) {
                 Some(position) => position > newest.to_sql(),
                 None => moment.is_some(),

@@ -45,6 +45,7 @@ impl Session {
     pub(crate) fn restore_settings(&mut self, settings: Settings) -> Result<(), MysqlError> {
         self.defaults = Defaults::unpack(&settings.variables);
         self.variables.restore(settings.variables)?;
+        self.awaits_upgrade = false;
         self.database = settings.database;
         self.selection.was_dropped = settings.was_dropped;
         self.selection.used = settings.used;

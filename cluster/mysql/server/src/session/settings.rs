@@ -7,6 +7,7 @@ use tidegate_mysql_dialect::{Definitions, Modes, MysqlError};
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_wire::variables;
 use tidegate_mysql_wire::variables::system_name;
+use tidegate_node::config::Transactions;
 
 use super::Session;
 use crate::long_query_time;
@@ -25,6 +26,19 @@ impl Session {
     pub(crate) fn lock_timeout(&self) -> Option<Duration> {
         let usual = self.variables.usual();
         (usual.is_concurrent || self.has_lock_timeout).then_some(usual.lock_wait)
+    }
+
+    /// Between transactions: makes it concurrent once all members allow that. A pooled connection outlasts a rolling update.
+    pub(crate) fn follow_upgrade(&mut self) {
+        if self.awaits_upgrade
+            && self.root.front.transactions().of_mysql() == Transactions::Concurrent
+        {
+            let mode = Value::from(Transactions::Concurrent.as_str());
+            self.awaits_upgrade = self
+                .variables
+                .set("tidegate_transactions", Some(&mode))
+                .is_err();
+        }
     }
 
     /// Tells whether `sql_safe_updates` or `max_join_size` is in force.
@@ -57,6 +71,7 @@ impl Session {
         value: Option<&Value>,
     ) -> Result<(), MysqlError> {
         let name = system_name(written);
+        self.awaits_upgrade &= name != "tidegate_transactions";
         let is_for_next = written.starts_with("@@") && !written.contains('.');
         let names: &[&str] = match name.as_str() {
             "names" => &[
