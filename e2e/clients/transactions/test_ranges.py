@@ -1,6 +1,7 @@
 """A writer waits where InnoDB's locks of gaps and sources make it wait, and the earlier transaction commits."""
 
 import scenario
+from harness.sessions import DEADLOCK
 
 # Each entry has a statement, the writes that wait for its transaction, and those that pass it.
 CASES = (
@@ -34,6 +35,7 @@ class Ranges:
         self.given("CREATE TABLE item (id INT PRIMARY KEY, v INT, KEY (v))", "CREATE TABLE total (n INT)")
 
     def hold(self, statement):
+        self.b.run("ROLLBACK")
         self.given("DELETE FROM item", ROWS)
         self.a.script("BEGIN", statement)
 
@@ -62,6 +64,12 @@ class Ranges:
                     finally:
                         self.a.run("COMMIT")
 
+    def test_many_rows_pass_many_ranges(self):
+        self.hold("DELETE FROM item WHERE v = -1")
+        self.a.script(*(f"DELETE FROM item WHERE v = -{n}" for n in range(2, 40)))
+        self.passes(self.b, f"INSERT INTO item VALUES {', '.join(f'({n}, {n})' for n in range(100, 700))}")
+        self.a.run("COMMIT")
+
     def test_a_large_transaction_lets_others_write_elsewhere(self):
         numbers = "WITH RECURSIVE n (i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM n WHERE i < 119)"
         self.a.script("BEGIN", f"INSERT INTO item {numbers} SELECT 120 * x.i + y.i, 0 FROM n x, n y")
@@ -87,6 +95,14 @@ class OnPrimary(Ranges, scenario.Primary):
         self.a.run("COMMIT")
         waiting.result()
         self.assertEqual(self.column("SELECT id FROM item WHERE v = 50"), [9])
+
+    def test_a_commit_that_has_waited_too_long_leaves_nothing_for_the_next_begin(self):
+        self.b.script("SET innodb_lock_wait_timeout = 1", "BEGIN", "INSERT INTO item VALUES (9, 50)")
+        self.a.script("BEGIN", "DELETE FROM item WHERE v = 50")
+        self.fails(DEADLOCK, self.b, "COMMIT")
+        self.a.run("COMMIT")
+        self.b.script("BEGIN", "COMMIT")
+        self.assertEqual(self.column("SELECT id FROM item"), [])
 
 
 class ThroughReplica(OnPrimary, scenario.Replica):

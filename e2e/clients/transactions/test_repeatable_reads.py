@@ -4,6 +4,7 @@ import scenario
 from harness.sessions import DEADLOCK, SqlError
 
 TRANSFER = "UPDATE account SET balance = balance + IF(id = 1, -20, 20) WHERE id IN (1, 2)"
+AROUND_A_LOCK = "SELECT balance FROM account WHERE id = 2 AND EXISTS (SELECT 1 FROM rate LOCK IN SHARE MODE)"
 OWN_WRITES = {
     "another table": ["INSERT INTO note VALUES (1)"],
     "the same table": ["UPDATE account SET balance = 1 WHERE id = 3"],
@@ -38,7 +39,7 @@ class Reads:
 
     def test_a_transfer_between_two_reads_is_not_seen_by_half(self):
         for name, writes in OWN_WRITES.items():
-            for second in balance(2), "SELECT SUM(balance) FROM account WHERE id + 0 = 2":
+            for second in balance(2), "SELECT SUM(balance) FROM account WHERE id + 0 = 2", AROUND_A_LOCK:
                 with self.subTest(name, read=second, order="read, transfer, write"):
                     self.a.script("BEGIN", balance(1))
                     self.b.run(TRANSFER)
@@ -49,6 +50,13 @@ class Reads:
                         self.a.script("BEGIN", *writes, balance(1))
                         self.b.run(TRANSFER)
                         self.is_old_or_conflict(second, 50)
+
+    def test_a_consistent_snapshot_keeps_its_moment_after_a_write(self):
+        self.a.run("START TRANSACTION WITH CONSISTENT SNAPSHOT")
+        self.b.run(TRANSFER)
+        self.a.run("INSERT INTO note VALUES (1)")
+        self.assertEqual(self.a.value("SELECT SUM(percent) FROM rate"), 3)
+        self.is_old_or_conflict(balance(2), 50)
 
     def test_a_read_that_has_seen_undone_rows_still_counts(self):
         self.a.script("BEGIN", "SAVEPOINT s", "UPDATE account SET balance = 1 WHERE id = 3")

@@ -110,8 +110,8 @@ class OnPrimary(Case):
     def test_a_paused_dump_outlasts_a_writer(self):
         self.dump("admin", "--single-transaction")
 
-    def test_a_paused_dump_with_table_locks_outlasts_a_writer(self):
-        self.dump("admin")
+    def test_a_paused_dump_with_table_locks_and_the_role_read_outlasts_a_writer(self):
+        self.dump("reader")
 
     def test_a_paused_dump_of_a_shared_snapshot_outlasts_a_writer(self):
         self.dump("reader", "--lock-all-tables")

@@ -219,8 +219,13 @@ class Pinned:
         self.a.run("ROLLBACK")
         self.assertEqual(self.c.value(BALANCE), 0)
 
-    def test_a_transaction_with_many_rows_ends_the_holder(self):
-        self.take_account_after(MANY_ROWS)
+    def test_a_transaction_with_many_rows_is_not_pinned_and_waits(self):
+        self.hold_account()
+        self.b.script("BEGIN", MANY_ROWS)
+        lock = self.waits(self.b, LOCK_ACCOUNT)
+        self.a.script(WITHDRAW, "COMMIT")
+        lock.result()
+        self.assertEqual(self.b.value(BALANCE), 0)
 
     def test_a_transaction_with_a_large_value_ends_the_holder(self):
         self.take_account_after(LARGE_VALUE)

@@ -149,7 +149,7 @@ async fn a_named_lock_is_taken_once_although_the_schema_changes_during_the_wait(
 async fn a_write_under_lock_tables_is_durable_when_it_is_answered() -> Result<()> {
     let mut server = Server::start(&["--transaction-permit-idle", "50s"]).await?;
     let (mut a, mut b) = sessions(&server).await?;
-    a.run_all("SET tidegate_transactions = DEFAULT; LOCK TABLES t WRITE; UPDATE t SET v = 1")
+    a.run_all("SET tidegate_transactions = serial; LOCK TABLES t WRITE; UPDATE t SET v = 1")
         .await?;
     b.fails("LOCK TABLES t READ NOWAIT", 1205).await?;
     b.run("SET lock_wait_timeout = 0").await?;

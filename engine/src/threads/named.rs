@@ -225,20 +225,20 @@ impl Search {
 
     /// Returns those of a statement's values that its condition needs.
     pub(crate) fn values_of(&self, params: &Params) -> Vec<Value> {
-        let values = params.positional.iter().take(self.test.parameters - 1);
+        let values = params.positional.iter().take(self.test.parameters - 2);
         values.cloned().collect()
     }
 
-    /// Returns whether a row exists and meets the condition.
+    /// Returns whether a row with an id between these two meets the condition.
     pub(crate) fn finds(
         &self,
-        id: i64,
+        ids: [i64; 2],
         values: &[Value],
         connection: &mut Connection,
         cancel: &Arc<Cancel>,
         limits: RunLimits,
     ) -> Result<bool> {
-        let values = [values, &[id.into()]].concat();
+        let values = [values, &ids.map(Value::from)].concat();
         Ok(!(self.test.ask(values, connection, cancel, limits)?).is_empty())
     }
 }

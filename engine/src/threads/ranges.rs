@@ -23,8 +23,8 @@ use crate::value::Value;
 
 /// A transaction locks so many ranges. A phantom in a later one is found at its replay.
 pub(crate) const RANGES_MAX: usize = 256;
-/// A write that would need more tests of a row against a range waits without them.
-const TESTS_MAX: usize = 10_000;
+/// A write runs at most so many queries against the ranges of one table. Their holders find any further phantom themselves.
+const TESTS_MAX: usize = 50_000;
 
 /// The session that writes, with what stops and limits its queries.
 pub(crate) type Asker<'a> = (Owner, &'a Arc<Cancel>, RunLimits);
@@ -97,18 +97,16 @@ impl Ranges {
     ) -> Result<Vec<Claim>> {
         let mut claims = Vec::new();
         for rows in rows.rows().chunk_by(|a, b| a.0 == b.0) {
+            // One query tests each run of consecutive ids, such as those of an INSERT.
+            let runs = || rows.chunk_by(|a, b| a.1.checked_add(1) == Some(b.1));
             let ranges = self.of_others(owner, &rows[0].0);
-            let are_many = rows.len() * ranges.len() > TESTS_MAX;
-            for range in ranges {
-                let claim = range.claim(Mode::Shared);
-                for (_, id) in rows {
-                    if claims.contains(&claim) {
-                        break;
-                    }
-                    let (search, values) = (&range.search, &range.values);
-                    if are_many || search.finds(*id, values, connection, cancel, limits)? {
-                        claims.push(claim.clone());
-                    }
+            let tests = (ranges.iter()).flat_map(|range| runs().map(move |run| (range, run)));
+            for (range, run) in tests.take(TESTS_MAX) {
+                let (claim, ids) = (range.claim(Mode::Shared), [run[0].1, run[run.len() - 1].1]);
+                if !claims.contains(&claim)
+                    && (range.search).finds(ids, &range.values, connection, cancel, limits)?
+                {
+                    claims.push(claim);
                 }
             }
         }

@@ -6,6 +6,7 @@
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use crate::adapter::recording::Recording;
 use crate::change::Seq;
@@ -27,6 +28,8 @@ pub(crate) const CHANGED_SQL: &str =
 pub(crate) const STRETCH_MAX: u64 = 10_000;
 /// Reads beyond so many bytes are not kept, so the moment cannot move past a change of their tables.
 const BYTES_MAX: usize = 1 << 20;
+/// All writers wait while reads are repeated. After this time the remaining ones count as different.
+const CHECKING_MAX: Duration = Duration::from_secs(1);
 
 /// See the module's head.
 #[derive(Default)]
@@ -39,6 +42,8 @@ pub(crate) struct SnapshotReads {
     /// They are in the order of their places.
     reads: Vec<Read>,
     bytes: usize,
+    /// The present move of the moment has repeated reads for this time.
+    checking: Duration,
     /// A read that cannot be repeated has used these tables.
     unrepeatable: Tables,
     /// This counts the transaction's writes.
@@ -139,7 +144,8 @@ impl SnapshotReads {
     }
 
     /// Returns false if a change concerns a read that cannot be repeated.
-    pub(crate) fn may_move(&self) -> bool {
+    pub(crate) fn begin_move(&mut self) -> bool {
+        self.checking = Duration::ZERO;
         !self.changed.overlap(&self.unrepeatable)
     }
 
@@ -210,7 +216,9 @@ impl SnapshotReads {
     ) -> Result<bool> {
         let first = self.reads.partition_point(|it| it.place < place);
         for read in (self.reads[first..].iter_mut()).take_while(|it| it.place == place) {
-            if self.changed.concern(&read.access) && !read.is_true(transaction, replay)? {
+            if self.changed.concern(&read.access)
+                && !read.is_true(transaction, replay, &mut self.checking)?
+            {
                 return Ok(false);
             }
         }
@@ -229,7 +237,7 @@ impl SnapshotReads {
                 true => (read.access.tables()).any(|it| self.written.get(it) > Some(&read.writes)),
                 false => self.writes > read.writes,
             };
-            if is_overtaken || !read.is_true(transaction, replay)? {
+            if is_overtaken || !read.is_true(transaction, replay, &mut self.checking)? {
                 return Ok(false);
             }
         }
@@ -238,9 +246,19 @@ impl SnapshotReads {
 }
 
 impl Read {
-    fn is_true(&mut self, transaction: &mut Transaction<'_>, replay: Replay<'_>) -> Result<bool> {
+    fn is_true(
+        &mut self,
+        transaction: &mut Transaction<'_>,
+        replay: Replay<'_>,
+        spent: &mut Duration,
+    ) -> Result<bool> {
+        if *spent > CHECKING_MAX {
+            return Ok(false);
+        }
         self.request.cancel = replay.cancel.clone();
+        let started = Instant::now();
         let again = (self.recording).play(|| transaction.run(&self.request, replay.time_left))?;
+        *spent += started.elapsed();
         Ok(again.result.digest() == self.digest)
     }
 }

@@ -474,7 +474,10 @@ async fn an_idle_session_loses_its_table_locks_to_a_waiter_and_cannot_go_on_with
     for serial in [true, false] {
         let node = node_with(|options| match serial {
             true => options.transaction_permit_idle_max = Duration::from_millis(1),
-            false => options.transaction_idle_max = Duration::from_millis(1),
+            false => {
+                options.transaction_idle_max = Duration::from_millis(1);
+                options.ends_idle_holders = true;
+            }
         })
         .await;
         let mut locker = node.session();

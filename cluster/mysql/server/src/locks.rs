@@ -36,7 +36,10 @@ pub(super) fn mark_locking_reads(verb: Verb, made: &mut Translation) {
         Some((.., OnLocked::Fail)) => OnLocked::Fail,
         _ => OnLocked::Wait,
     };
-    let is_plain_query = verb == Verb::Reads && clause.is_none() && !outline.reads_no_table;
+    // A locking clause in a subquery leaves the query around it a plain one.
+    let is_plain_query = verb == Verb::Reads
+        && clause.is_none_or(|(extent, ..)| extent == Extent::Everything)
+        && !outline.reads_no_table;
     for step in steps {
         if is_plain_query && !step::writes(step) && !step.explains() {
             step.options.repeatable = Some(Repeatable::Now);

@@ -382,6 +382,17 @@ impl Transaction {
         let ended = self
             .run(session, if keeps { "COMMIT" } else { "ROLLBACK" })
             .await;
+        // A client takes a failed COMMIT for a rollback, and its next BEGIN would commit what was left open.
+        let ended = ended.map_err(|error| match error.is(errors::LOCK_WAIT_TIMEOUT) {
+            true => {
+                let message = format!(
+                    "Deadlock found when trying to get lock; try restarting transaction ({})",
+                    error.message
+                );
+                MysqlError::of(errors::LOCK_DEADLOCK, message)
+            }
+            false => error,
+        });
         if ended.as_ref().is_err_and(ends_transaction) || !keeps {
             // It is gone, and so is what was left of it.
             self.forget_transaction(session).await;

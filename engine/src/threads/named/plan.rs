@@ -48,7 +48,7 @@ pub(crate) struct Naming {
 #[derive(Debug)]
 pub(crate) struct Search {
     pub(crate) table: Name,
-    /// It gives a row if the row whose id is its last parameter meets the condition.
+    /// It gives the rows that meet the condition, among those whose ids lie between its last two parameters.
     pub(super) test: Probe,
     /// No further row can matter to a statement that has changed or returned so many.
     pub(super) rows_max: Count,
@@ -484,11 +484,9 @@ impl Planner<'_> {
             self.naming.scanned.push((table.name.clone(), probe));
         }
         let (alias, id) = (names::quote(&source.alias), &table.shape.rowid_alias);
-        let (id, last) = (names::quote(id), parameters_of(&condition) + 1);
-        let test = format!(
-            "{} WHERE {alias}.{id} = ?{last} AND {condition}",
-            source.ids()
-        );
+        let (id, first) = (names::quote(id), parameters_of(&condition) + 1);
+        let ids = format!("{alias}.{id} BETWEEN ?{first} AND ?{}", first + 1);
+        let test = format!("{} WHERE {ids} AND {condition}", source.ids());
         self.naming.searches.push(Arc::new(Search {
             table: table.name.clone(),
             test: self.probe(&test),

@@ -81,6 +81,11 @@ impl Suspendable<'_> {
 
     fn lock_and_run(&mut self, request: &mut Request, time_left: Duration) -> Result<Reply, Stop> {
         let locking = request.options.locks;
+        if request.options.repeatable.is_some()
+            && (locking.is_some() || !self.journal.isolation.reads_committed())
+        {
+            self.hold_moment(request, time_left)?;
+        }
         self.journal.is_unchecked |= self.is_partial && locking.is_some();
         if let Some(locking) = locking
             && let Some(read) = self.row_read(request, locking)?
@@ -99,7 +104,7 @@ impl Suspendable<'_> {
             }
             (Kind::Read, None) if self.journal.isolation.reads_committed() => {
                 return match request.options.repeatable {
-                    Some(_) => self.read_repeatably(request, &known, time_left),
+                    Some(_) => self.read_repeatably(request, time_left),
                     None => Ok(self.transaction.run(request, time_left)?),
                 };
             }

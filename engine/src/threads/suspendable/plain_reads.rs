@@ -1,5 +1,6 @@
 //! The plain reads of a concurrent MySQL transaction at REPEATABLE READ. See `snapshot_reads` for the rule.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use super::{Stop, Suspendable};
@@ -7,6 +8,7 @@ use crate::adapter::recording::Recording;
 use crate::change::Seq;
 use crate::error::{Error, Result};
 use crate::log::meta;
+use crate::threads::access::Access;
 use crate::threads::journal::is_repeatable;
 use crate::threads::known::Known;
 use crate::threads::named::Naming;
@@ -47,12 +49,13 @@ impl Suspendable<'_> {
         journal.reads.remember(read, &mut journal.charge);
     }
 
-    pub(super) fn read_repeatably(
+    /// Before a read: makes sure that it will show the moment, and returns its reach.
+    pub(super) fn hold_moment(
         &mut self,
-        request: &mut Request,
-        known: &Known,
+        request: &Request,
         time_left: Duration,
-    ) -> Result<Reply, Stop> {
+    ) -> Result<Arc<Access>, Stop> {
+        let known = &self.transaction.known(request)?;
         let access = self.access(known, &known.sql)?;
         let newest = self.transaction.head_before().ok_or(Error::Closed)?;
         if let Some(bounds) = self.journal.reads.stretch_to(newest) {
@@ -64,6 +67,16 @@ impl Suspendable<'_> {
         {
             self.move_moment(request, newest, time_left)?;
         }
+        Ok(access)
+    }
+
+    /// Runs a read that neither a lock nor a replay keeps true, and remembers it.
+    pub(super) fn read_repeatably(
+        &mut self,
+        request: &mut Request,
+        time_left: Duration,
+    ) -> Result<Reply, Stop> {
+        let access = self.hold_moment(request, time_left)?;
         let ran = self.execute(request, Recording::default(), time_left);
         let (reply, journal) = (ran.outcome?, &mut *self.journal);
         let read = Read {
@@ -129,7 +142,7 @@ impl Suspendable<'_> {
             checks_reads: true,
         };
         let reads = &mut self.journal.reads;
-        if !reads.may_move() {
+        if !reads.begin_move() {
             return Err(self.conflict().into());
         }
         if self.journal.pin.is_some() {

@@ -75,8 +75,14 @@ impl Reading {
         Ok(true)
     }
 
-    fn without_slot(self) -> Self {
-        Self { slot: None, ..self }
+    /// Returns what the engine must know of it later. No other moment may take the place of a fixed one.
+    fn into_earlier(self) -> Self {
+        let is_fixed = self.is_fixed();
+        Self {
+            slot: None,
+            reads: self.reads.filter(|_| !is_fixed),
+            ..self
+        }
     }
 
     fn is_fixed(&self) -> bool {
@@ -144,8 +150,12 @@ impl Transaction {
         let Some(reading) = self.current.reading.take() else {
             return Ok(());
         };
-        let checks_reads = reading.isolation == Isolation::ReadCommitted;
-        let has_read = reading.reads.as_ref().is_none_or(|it| !it.is_empty());
+        let checks_reads = !stays
+            && matches!(
+                reading.isolation,
+                Isolation::ReadCommitted | Isolation::SerializableLocking
+            );
+        let has_read = reading.is_fixed() || reading.reads.as_ref().is_none_or(|it| !it.is_empty());
         let position = match checks_reads && has_read {
             true => Some(self.snapshot_position(session).await),
             false => None,
@@ -185,7 +195,7 @@ impl Transaction {
         }
         self.current.checks_reads = checks_reads;
         self.current.earlier =
-            position.map(|position| Box::new((reading.without_slot(), position)));
+            position.map(|position| Box::new((reading.into_earlier(), position)));
         Ok(())
     }
 
