@@ -59,7 +59,7 @@ class Reads:
         self.is_old_or_conflict(balance(2), 50)
 
     def test_a_read_that_has_seen_undone_rows_still_counts(self):
-        self.a.script("BEGIN", "SAVEPOINT s", "UPDATE account SET balance = 1 WHERE id = 3")
+        self.a.script("BEGIN", "INSERT INTO note VALUES (1)", "SAVEPOINT s", "UPDATE account SET balance = 1 WHERE id = 3")
         self.a.script("SELECT * FROM account WHERE id <> 2", "ROLLBACK TO s")
         self.b.run(TRANSFER)
         self.is_old_or_conflict(balance(2), 50)

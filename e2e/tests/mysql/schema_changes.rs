@@ -210,7 +210,7 @@ async fn a_replica_that_is_behind_writes_for_the_schema_of_the_primary() -> Resu
 
 #[tokio::test]
 async fn a_write_that_waits_behind_an_alter_table_is_translated_again() -> Result<()> {
-    let server = Server::start(&["--transaction-permit-idle", "60s"]).await?;
+    let server = Server::start(&["--transactions=serial", "--transaction-permit-idle=60s"]).await?;
     let mut holder = server.login().await?;
     holder.run("CREATE TABLE t (id INT, s VARCHAR(3))").await?;
     let mut waiting = Vec::new();

@@ -117,17 +117,18 @@ async fn a_snapshot_outlasts_the_schema_changes_of_others() {
 
 #[tokio::test]
 async fn a_locking_read_behind_an_undone_write_still_prevents_write_skew() {
-    for isolation in [Isolation::ReadCommitted, Isolation::RowsOnly] {
+    // No range is locked at the second level, nor for a condition with a subquery.
+    for (isolation, seven) in [
+        (Isolation::ReadCommitted, "(SELECT 7)"),
+        (Isolation::RowsOnly, "7"),
+    ] {
         let node = node().await;
         let mut sessions = Vec::new();
         for _ in 0..2 {
             let mut session = begun(&node, isolation, "SAVEPOINT s").await;
             ok(&mut session, "INSERT INTO other VALUES (1)").await;
-            ok(
-                &mut session,
-                &for_update("SELECT id FROM t WHERE n = 7", OnLocked::Wait),
-            )
-            .await;
+            let read = format!("SELECT id FROM t WHERE n = {seven}");
+            ok(&mut session, &for_update(&read, OnLocked::Wait)).await;
             ok(&mut session, "ROLLBACK TO s").await;
             ok(&mut session, "INSERT INTO t(n) VALUES (7)").await;
             sessions.push(session);

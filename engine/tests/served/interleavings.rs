@@ -288,7 +288,11 @@ impl Transaction {
     /// Commits, and tells at which step it took effect, if that is known.
     async fn commit(&self, session: &mut Session, step: usize) -> Option<usize> {
         if let Err(error) = run(session, "COMMIT").await {
-            self.expect_conflict(&error);
+            match error.code() {
+                // It has written into the range of another transaction.
+                ErrorCode::LockTimeout if self.has_written => drop(ok(session, "ROLLBACK").await),
+                _ => self.expect_conflict(&error),
+            }
             return None;
         }
         match self.isolation {
