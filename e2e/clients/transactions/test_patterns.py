@@ -9,7 +9,7 @@ from functools import partial
 from random import Random
 
 from harness.mysql import MySql, mariadb
-from harness.servers import CONCURRENT, PATIENT, single_node
+from harness.servers import single_node
 from harness.sessions import Rows
 from harness.sizes import first_seed, sized
 
@@ -167,7 +167,7 @@ def run_client(port: int, pattern: Pattern, client: int) -> None:
 
 class Patterns(unittest.TestCase):
     def test_no_concurrent_transaction_fails(self):
-        self.run_all(single_node(*CONCURRENT, *PATIENT))
+        self.run_all(single_node())
 
     def test_no_transaction_fails_on_mariadb(self):
         self.run_all(mariadb())
