@@ -29,6 +29,17 @@ TEST_VARIABLES = ("TIDEGATE_BIN", "TIDEGATE_SEED", "TIDEGATE_SIZE")
 PATIENT = ("--transaction-permit-idle=100s", "--transaction-idle=100s", "--transaction-total=200s")
 
 
+@contextmanager
+def shipped_limits() -> Iterator[None]:
+    """Nodes that start in this block have the default limits, also in a suite."""
+    longer = LONG_LIMITS.copy()
+    LONG_LIMITS.clear()
+    try:
+        yield
+    finally:
+        LONG_LIMITS.update(longer)
+
+
 class Server:
     """A process with a MySQL port and a temporary directory. `with` starts it and removes it."""
 

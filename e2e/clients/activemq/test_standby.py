@@ -6,7 +6,7 @@ import unittest
 from contextlib import suppress
 
 from harness.ports import HOST
-from harness.servers import Server, pair
+from harness.servers import Server, pair, shipped_limits
 from harness.waiting import wait_for
 
 SECONDS = 300
@@ -53,7 +53,8 @@ class Broker(Server):
 
 class Standby(unittest.TestCase):
     def test_the_standby_waits_until_the_master_is_killed(self):
-        primary, replica = self.enterContext(pair())
+        with shipped_limits():
+            primary, replica = self.enterContext(pair())
         master = self.enterContext(Broker("master", replica))
         master.wait_ready()
         standby = self.enterContext(Broker("standby", primary))

@@ -5,7 +5,7 @@ import unittest
 
 import scenario
 from harness.mysql import MySql
-from harness.servers import pair
+from harness.servers import pair, shipped_limits
 from harness.sessions import DEADLOCK, LOCK_WAIT_TIMEOUT, SqlError
 
 # This is longer than the default of each limit on a transaction.
@@ -15,7 +15,8 @@ TAKE = "SELECT id FROM job WHERE id = 1 FOR UPDATE"
 
 class Defaults(unittest.TestCase):
     def test_the_waiters_fail_and_the_holders_commit(self):
-        nodes = self.enterContext(pair())
+        with shipped_limits():
+            nodes = self.enterContext(pair())
         held = []
         for number, node in enumerate(nodes):
             for name, hold in ("rows", "BEGIN; SELECT * FROM {} FOR UPDATE"), ("table", "LOCK TABLES {} READ"):
