@@ -58,6 +58,7 @@ mod statement_memory;
 mod temporary;
 mod transaction;
 mod user_variables;
+mod vanishing;
 mod verb;
 mod written;
 

@@ -8,7 +8,6 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use socket2::{SockRef, TcpKeepalive};
 use tidegate_access::sockets::accept;
 use tidegate_mysql_dialect::MysqlError;
 use tidegate_mysql_functions::errors;
@@ -23,11 +22,8 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use super::MysqlServer;
 use super::counts::COUNTS;
 use super::handshake::{Link, enter};
+use super::vanishing::Watched;
 
-/// A connection on which nothing was heard for so long is probed, and again after each such time.
-const PROBED_AFTER: Duration = Duration::from_secs(10);
-/// It is closed after so many probes without an answer, so that a client that has vanished loses its locks within a minute.
-const PROBES: u32 = 4;
 /// A client that is turned away listens for so long at most.
 const TOLD_MAX: Duration = Duration::from_secs(2);
 /// So many are told why at once; others are closed without a word.
@@ -58,8 +54,10 @@ pub async fn serve(
     loop {
         let (link, host): (Box<dyn Link>, String) = tokio::select! {
             (link, address) = accept(|| from(port.as_ref(), TcpListener::accept)) => {
-                prepare(&link);
-                (Box::new(link), address.ip().to_canonical().to_string())
+                if let Err(error) = link.set_nodelay(true) {
+                    tracing::debug!(%error, "TCP_NODELAY");
+                }
+                (Box::new(Watched::new(link)), address.ip().to_canonical().to_string())
             }
             (link, _) = accept(|| from(socket.as_ref(), UnixListener::accept)) => {
                 (Box::new(link), "localhost".to_owned())
@@ -111,17 +109,5 @@ async fn turn_away(mut link: Box<dyn Link>, limit: &'static str, _told: OwnedSem
         let mut rest = [0; 256];
         let gone = tokio::io::AsyncReadExt::read(&mut link, &mut rest);
         tokio::time::timeout(TOLD_MAX, gone).await.ok();
-    }
-}
-
-fn prepare(socket: &tokio::net::TcpStream) {
-    if let Err(error) = socket.set_nodelay(true) {
-        tracing::debug!(%error, "TCP_NODELAY");
-    }
-    let keep_alive = (TcpKeepalive::new().with_time(PROBED_AFTER))
-        .with_interval(PROBED_AFTER)
-        .with_retries(PROBES);
-    if let Err(error) = SockRef::from(socket).set_tcp_keepalive(&keep_alive) {
-        tracing::debug!(%error, "SO_KEEPALIVE");
     }
 }
