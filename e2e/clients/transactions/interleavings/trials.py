@@ -9,7 +9,7 @@ from typing import NamedTuple, Self
 from harness.cases import require_compared
 from harness.copies import checked_pair
 from harness.mysql import mariadb
-from harness.servers import QUIET
+from harness.servers import QUIET, shipped_limits
 from harness.sizes import repeat
 from pymysql import MySQLError
 
@@ -23,6 +23,7 @@ from .shrinking import shrink, transcript
 from .stepping import Stuck, play
 
 NODE = (QUIET, "--synchronous=normal")
+PATIENCE = ("--transaction-permit-idle=25s", "--permit-wait=100s", "--stream-idle=100s")
 MARIADB = (
     "--innodb-log-file-size=16M",
     "--innodb-file-per-table=0",
@@ -62,7 +63,9 @@ class Trials:
         self.stack.close()
 
     def start_node(self) -> None:
-        copies = self.node_stack.enter_context(checked_pair(*NODE, "--ack=0"))
+        # Only the limits on pinned and serial transactions are longer, because a busy machine would reach those.
+        with shipped_limits():
+            copies = self.node_stack.enter_context(checked_pair(*NODE, "--ack=0", *PATIENCE))
         self.tidegate = Tidegate(copies.primary, copies)
 
     @cached_property

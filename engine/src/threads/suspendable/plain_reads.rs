@@ -3,6 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use tidegate_sql::ErrorCode;
+
 use super::{Stop, Suspendable};
 use crate::adapter::recording::Recording;
 use crate::change::Seq;
@@ -65,7 +67,7 @@ impl Suspendable<'_> {
         if self.journal.reads.is_outdated_for(&access)
             && !self.names_settled_rows(request, known, newest, time_left)?
         {
-            self.move_moment(request, newest, time_left)?;
+            (self.move_moment(request, newest, time_left)).map_err(with_advice)?;
         }
         Ok(access)
     }
@@ -158,5 +160,21 @@ impl Suspendable<'_> {
         }
         self.journal.reads.move_to(newest);
         Ok(())
+    }
+}
+
+/// A long transaction beside busy writers would fail again, so its client learns the other ways.
+fn with_advice(stop: Stop) -> Stop {
+    match stop {
+        Stop::Failed(Error::TransactionGone { code, message })
+            if code == ErrorCode::BusySnapshot =>
+        {
+            let message = format!(
+                "{message}. Its next read could not show the same moment as the earlier ones. If that recurs, read before \
+                 the first write, or use the level READ COMMITTED or SERIALIZABLE"
+            );
+            Stop::Failed(Error::TransactionGone { code, message })
+        }
+        other => other,
     }
 }
