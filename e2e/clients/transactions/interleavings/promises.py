@@ -39,14 +39,16 @@ def wrong_outcome(event: Event, transaction: Transaction, history: History) -> s
 def needless_conflict(event: Event, transaction: Transaction, history: History) -> str | None:
     mode = history.script.mode
     has_turn = transaction.begin == SERIALIZABLE or any(one.statement.pins for one in transaction.events)
-    if "it was idle for" in event.answer.message and not has_turn:
+    if "while holding a lock" in event.answer.message and not has_turn:
         return "a lock is taken from its holder"
     if event.is_batched and not mode.is_mysql:
         is_upgrade = transaction.begin == "BEGIN" and not transaction.is_read_only
         return "conflict in a whole deferred batch" if is_upgrade else "conflict in a whole batch"
     is_snapshot = transaction.begin not in ("BEGIN IMMEDIATE", "BEGIN CONCURRENT") or not mode.is_concurrent
     if transaction.is_read_only and is_snapshot and not any(one.statement.pins for one in transaction.events):
-        return None if has_changed_tables(transaction, history) else "conflict in a snapshot whose tables are unchanged"
+        # A snapshot has an idle limit, also where locks have none.
+        is_due = history.script.pauses or has_changed_tables(transaction, history)
+        return None if is_due else "conflict in a snapshot whose tables are unchanged"
     # As in SQLite, a deferred transaction that has read may be unable to write after another's commit.
     is_deferred = transaction.begin == "BEGIN" and not mode.is_mysql
     return None if mode.is_concurrent or is_deferred else "conflict in a serial transaction"
