@@ -14,6 +14,7 @@ use crate::threads::cancel::Cancel;
 use crate::threads::journal::{
     Effect, Entry, Journal, LockedRows, Recorded, Written, digest_of, is_repeatable,
 };
+use crate::threads::snapshot_reads::Read;
 use crate::threads::step::Request;
 use crate::threads::touched::Touched;
 use crate::threads::transaction::Transaction;
@@ -30,6 +31,19 @@ pub(crate) struct Replay<'a> {
     pub(crate) from: Option<Seq>,
     /// The plain reads that others may have changed are repeated too, each in its place.
     pub(crate) checks_reads: bool,
+}
+
+impl Replay<'_> {
+    /// Runs a plain read again.
+    pub(crate) fn digest_of_read(
+        self,
+        read: &mut Read,
+        transaction: &mut Transaction<'_>,
+    ) -> Result<u64> {
+        read.request.cancel = self.cancel.clone();
+        let again = (read.recording).play(|| transaction.run(&read.request, self.time_left))?;
+        Ok(again.result.digest())
+    }
 }
 
 impl Journal {
@@ -125,7 +139,8 @@ impl Journal {
         transaction: &mut Transaction<'_>,
         replay: Replay<'_>,
     ) -> Result<bool> {
-        Ok(!replay.checks_reads || self.reads.check_at(place, transaction, replay)?)
+        let repeat = |read: &mut Read| replay.digest_of_read(read, transaction);
+        Ok(!replay.checks_reads || self.reads.check_at(place, repeat)?)
     }
 
     /// False when the rows have changed, or a suspect has appeared beside them.

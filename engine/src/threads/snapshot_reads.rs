@@ -16,9 +16,7 @@ use crate::locking::manager::Charge;
 use crate::locking::table::Name;
 use crate::names;
 use crate::threads::access::Access;
-use crate::threads::replay::Replay;
 use crate::threads::step::Request;
-use crate::threads::transaction::Transaction;
 use crate::value::Value;
 
 /// This query lists the table of each record in a stretch of the change log.
@@ -207,17 +205,16 @@ impl SnapshotReads {
         });
     }
 
-    /// Repeats the reads of one place in a replay. Returns false if one differs.
+    /// Repeats the reads of one place in a replay, by a function that gives their digests. Returns false if one differs.
     pub(crate) fn check_at(
         &mut self,
         place: usize,
-        transaction: &mut Transaction<'_>,
-        replay: Replay<'_>,
+        mut repeat: impl FnMut(&mut Read) -> Result<u64>,
     ) -> Result<bool> {
         let first = self.reads.partition_point(|it| it.place < place);
         for read in (self.reads[first..].iter_mut()).take_while(|it| it.place == place) {
             if self.changed.concern(&read.access)
-                && !read.is_true(transaction, replay, &mut self.checking)?
+                && !read.is_true(&mut repeat, &mut self.checking)?
             {
                 return Ok(false);
             }
@@ -229,15 +226,14 @@ impl SnapshotReads {
     /// different, because that write could hide the change of another.
     pub(crate) fn check_in_place(
         &mut self,
-        transaction: &mut Transaction<'_>,
-        replay: Replay<'_>,
+        mut repeat: impl FnMut(&mut Read) -> Result<u64>,
     ) -> Result<bool> {
         for read in (self.reads.iter_mut()).filter(|it| self.changed.concern(&it.access)) {
             let is_overtaken = match read.access.is_complete() {
                 true => (read.access.tables()).any(|it| self.written.get(it) > Some(&read.writes)),
                 false => self.writes > read.writes,
             };
-            if is_overtaken || !read.is_true(transaction, replay, &mut self.checking)? {
+            if is_overtaken || !read.is_true(&mut repeat, &mut self.checking)? {
                 return Ok(false);
             }
         }
@@ -248,17 +244,15 @@ impl SnapshotReads {
 impl Read {
     fn is_true(
         &mut self,
-        transaction: &mut Transaction<'_>,
-        replay: Replay<'_>,
+        repeat: impl FnOnce(&mut Self) -> Result<u64>,
         spent: &mut Duration,
     ) -> Result<bool> {
         if *spent > CHECKING_MAX {
             return Ok(false);
         }
-        self.request.cancel = replay.cancel.clone();
         let started = Instant::now();
-        let again = (self.recording).play(|| transaction.run(&self.request, replay.time_left))?;
+        let digest = repeat(self)?;
         *spent += started.elapsed();
-        Ok(again.result.digest() == self.digest)
+        Ok(digest == self.digest)
     }
 }

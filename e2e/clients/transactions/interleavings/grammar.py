@@ -87,6 +87,7 @@ class Grammar:
         # Serial transactions take turns. Only a session that begins none can keep passing them.
         self.passers = "" if mode.is_concurrent else random.choice(["", "A", "A"])
         self.singles = random.choice([0.1, 0.4, 0.7])
+        self.rereads = mode is Mode.MYSQL_CONCURRENT and seed % 3 == 1
 
     def happens(self, share: float) -> bool:
         return self.random.random() < share
@@ -126,6 +127,9 @@ class Grammar:
         if self.happens(self.last_reads):
             # It shows what a replay has made of the transaction.
             body.append(self.statement(session, {Role.READ}))
+        if self.rereads and roles != {Role.READ}:
+            # The same query before and after its writes shows whether it has kept its moment.
+            body = [query := self.statement(session, {Role.READ}), *body, query]
         if self.happens(self.savepoints):
             places = sorted(random.randint(0, len(body)) for _ in SAVEPOINTS)
             for place, sql in reversed(list(zip(places, SAVEPOINTS, strict=True))):

@@ -148,7 +148,7 @@ impl Suspendable<'_> {
             return Err(self.conflict().into());
         }
         if self.journal.pin.is_some() {
-            match reads.check_in_place(&mut self.transaction, replay) {
+            match reads.check_in_place(|read| replay.digest_of_read(read, &mut self.transaction)) {
                 Ok(true) => {}
                 Err(error) if !is_repeatable(&error) => return Err(error.into()),
                 _ => return Err(self.conflict().into()),
