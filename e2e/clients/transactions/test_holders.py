@@ -51,6 +51,12 @@ class Serial(scenario.SerialPrimary):
         self.b.script("BEGIN", TAKE, "ROLLBACK")
         self.fails(DEADLOCK, self.a, "COMMIT")
 
+    def test_a_new_child_does_not_pass_the_holder_of_its_parent(self):
+        self.given("CREATE TABLE step (job INT, FOREIGN KEY (job) REFERENCES job (id))")
+        self.a.script("BEGIN", TAKE)
+        self.b.run("INSERT INTO step VALUES (1)")
+        self.fails(DEADLOCK, self.a, "COMMIT")
+
     def test_a_read_lock_keeps_writers_out(self):
         self.a.run("LOCK TABLES job READ")
         self.b.run("SET innodb_lock_wait_timeout = 1")

@@ -144,7 +144,7 @@ impl Asking<'_> {
         }
         let rows = self.ask(&offered.probe)?;
         for (key, mode) in keys {
-            let (table, mut seen) = (&key.table, HashSet::new());
+            let (table, mut seen, mut has_row) = (&key.table, HashSet::new(), false);
             for values in rows.iter().map(|row| &row[key.columns.clone()]) {
                 let resource = table.resource(key.number, values.iter().map(Value::as_ref));
                 let Some(resource) = resource.filter(|resource| seen.insert(resource.clone()))
@@ -155,10 +155,14 @@ impl Asking<'_> {
                 let found = self.connection.query_all(sql, values)?;
                 match found.first().and_then(|row| row.first()?.as_integer()) {
                     Some(id) => {
-                        (needs.kept).push(Resource::Row(table.name.clone(), id).claim(mode))
+                        has_row = true;
+                        (needs.kept).push(Resource::Row(table.name.clone(), id).claim(mode));
                     }
                     None => needs.awaited.push(resource.claim(mode)),
                 }
+            }
+            if has_row && key.role == Role::Parent {
+                (needs.kept).push(Resource::SharedRows(table.name.clone()).claim(Mode::Shared));
             }
         }
         Ok(())

@@ -7,7 +7,7 @@ use crate::adapter::Connection;
 use crate::adapter::recording::Recording;
 use crate::ddl::fold;
 use crate::error::{Error, Result};
-use crate::locking::table::{Claim, Mode, Name, TURN, WRITING, YieldsTo};
+use crate::locking::table::{Claim, Mode, Name, Resource, TURN, WRITING, YieldsTo};
 use crate::log::logged::{self, Ledger};
 use crate::statement_gate::Kind;
 use crate::threads::access::{Access, Pin, Table};
@@ -71,7 +71,12 @@ pub(crate) fn run(
     let has_locked_rows =
         |table: &Name| shared.locks.with_table(|t| t.highest_row(table).is_some());
     let is_of_rows = access.pin != Some(Pin::Schema);
-    if is_of_rows && access.tables().any(has_locked_rows) {
+    // A serial transaction locks no rows, but its FOR UPDATE keeps new children out.
+    let has_serial_lock = |table: &Name| {
+        let rows = [Resource::SharedRows(table.clone()).claim(Mode::Shared)];
+        (shared.locks).with_table(|t| t.check(job.owner, &rows, YieldsTo::All).is_err())
+    };
+    if is_of_rows && (access.tables()).any(|it| has_locked_rows(it) || has_serial_lock(it)) {
         let naming = Naming::of(connection, facts, known)?;
         check_named(asking(shared, connection, job, limits).before(naming, Mode::Exclusive)?)?;
     }
