@@ -7,6 +7,7 @@ import time
 from contextlib import ExitStack
 
 from harness import servers
+from harness.hrana import Hrana
 from harness.mysql import MySql
 from harness.waiting import wait_for
 from nodes import Node, recorded, succeeds, unpack_case
@@ -160,8 +161,12 @@ def waits_for_the_previous_release(stack, previous):
             holder.run("LOCK TABLES bulk WRITE")
             replica.start()
             wait_for("the first conversion", lambda: "FORCE" in repr(watcher.run("SHOW FULL PROCESSLIST")))
-            succeeds("sql", "--url", old.url, "-c", "ALTER TABLE prefixed ADD note TEXT")
-            holder.run("UNLOCK TABLES")
+            # This statement waits for the turn of that conversion, and comes before the next one.
+            with Hrana(old.client_port) as other:
+                altered = other.start("ALTER TABLE prefixed ADD note TEXT")
+                wait_for("its wait", lambda: "the turn" in repr(old.call("/admin/v1/activity").body))
+                holder.run("UNLOCK TABLES")
+                altered.result()
         wait_for("the conversion", lambda: named(old) == sorted([*LEFT, "prefixed"]))
         wait_for("the last attempt", lambda: old.log().count("stays as it is") == 3)
         assert "another client has changed its columns" in old.log()

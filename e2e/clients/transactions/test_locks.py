@@ -185,10 +185,10 @@ class OnPrimary(Locks, Sessions):
     def test_two_transactions_that_found_no_row_with_limit_do_not_both_insert_it(self):
         for session in self.a, self.b:
             session.script("BEGIN", "SELECT id FROM item WHERE value = 40 LIMIT 1 FOR UPDATE")
-        insert = self.waits(self.a, "INSERT INTO item (value) VALUES (40)")
-        self.fails(DEADLOCK, self.b, "INSERT INTO item (value) VALUES (40)")
-        insert.result()
-        self.a.run("COMMIT")
+        inserts = [session.start("INSERT INTO item (value) VALUES (40)") for session in (self.a, self.b)]
+        self.assertCountEqual([each.exception() and each.exception().code for each in inserts], [None, DEADLOCK])
+        for session, insert in zip((self.a, self.b), inserts, strict=True):
+            session.run("ROLLBACK" if insert.exception() else "COMMIT")
         self.assertEqual(self.values(), [10, 20, 30, 40])
 
     def test_a_trigger_takes_no_id_that_is_reserved_for_a_later_row(self):
