@@ -4,6 +4,13 @@ use std::fmt::Write as _;
 
 use super::keys::{KEYS, Key, Kind, Scope};
 
+/// Setting one of these keys, even to its default, also limits streamed results or the holders of MySQL's locks.
+const LIMIT_MORE_IF_SET: [&str; 3] = [
+    "sql.wal_bytes_max",
+    "sql.transaction_idle",
+    "sql.transaction_total",
+];
+
 /// A complete file: every key with its default and its meaning as a comment.
 pub fn default_toml() -> String {
     let mut out = String::from("# All configuration keys of Tidegate, with their defaults.\n");
@@ -13,8 +20,7 @@ pub fn default_toml() -> String {
             for line in wrap(key.meaning, 96) {
                 writeln!(out, "# {line}").expect("a String takes everything");
             }
-            // Setting this key, even to its default, also limits streamed results.
-            if key.path == "sql.wal_bytes_max" {
+            if LIMIT_MORE_IF_SET.contains(&key.path) {
                 out.push_str("# ");
             }
             writeln!(out, "{} = {}", name(key), key.default).expect("a String takes everything");
