@@ -64,6 +64,8 @@ def without_overrides(found):
         cluster = resource.get("settings", {}).get("cluster", {})
         if cluster.get("mode") == "managed":
             assert (cluster.pop("ack"), cluster.pop("ack_when_alone")) == (1, "go_on")
+        if resource.get("settings", {}).get("sql") == {"transactions": "concurrent"}:
+            del resource["settings"]["sql"]
     return found
 
 
