@@ -21,6 +21,7 @@ mod buffers;
 pub(crate) mod cache_loan;
 pub(crate) mod colliding;
 pub(crate) mod commit_sync;
+pub(crate) mod copy;
 mod corrected;
 mod covering;
 mod cursor;
@@ -54,6 +55,7 @@ mod moments;
 mod nested;
 mod packed;
 mod partial_keys;
+mod past_pages;
 mod percentiles;
 mod printf;
 pub(crate) mod program;
@@ -129,6 +131,8 @@ pub struct Database {
     log: Arc<Log>,
     guard: Opaque<Option<Arc<Guard>>>,
     schemas: Opaque<Arc<SchemaVersions>>,
+    /// It is set if the database is a private copy.
+    copy: Option<copy::FailureSlot>,
 }
 
 /// A connection: one user at a time.
@@ -145,6 +149,7 @@ pub struct Connection {
     /// The version that `schemas` has of this connection's open transaction.
     own_schema: Option<i64>,
     types: result_types::KnownTypes,
+    copy: Option<copy::FailureSlot>,
     broken: bool,
     only_planned: bool,
     spoiled: bool,
@@ -227,14 +232,8 @@ impl Database {
         effort::OPENINGS.raise();
         let inner = contain(|| {
             let io: Arc<dyn tc::IO> = Arc::new(Disk::new(path)?);
-            let options = tc::OpenOptions::new(Arc::new(resolution::OwnDialect::new()?));
-            let options = json::add_to(moments::add_to(percentiles::add_to(options)?)?)?;
-            let options = Self::with_query_functions(options)?;
-            let database =
-                tc::Database::open(io, path, dialect::add_to(functions::add_to(options)?)?)?;
-            for listing in listings {
-                database.register_internal_vtab(listing::Registered(listing, schemas.clone()))?;
-            }
+            let database = tc::Database::open(io, path, Self::options()?)?;
+            Self::register(&database, listings, &schemas)?;
             Ok(database)
         })?;
         Ok(Self {
@@ -242,6 +241,25 @@ impl Database {
             log,
             guard: Opaque::new(Guard::of(Path::new(path))),
             schemas: Opaque::new(schemas),
+            copy: None,
+        })
+    }
+
+    /// Returns the dialect and the functions that every database has.
+    fn options() -> tc::Result<tc::OpenOptions> {
+        let options = tc::OpenOptions::new(Arc::new(resolution::OwnDialect::new()?));
+        let options = json::add_to(moments::add_to(percentiles::add_to(options)?)?)?;
+        dialect::add_to(functions::add_to(Self::with_query_functions(options)?)?)
+    }
+
+    fn register(
+        database: &tc::Database,
+        mut listings: impl Iterator<Item = Listing>,
+        schemas: &Arc<SchemaVersions>,
+    ) -> tc::Result<()> {
+        listings.try_for_each(|listing| {
+            let table = listing::Registered(listing, schemas.clone());
+            database.register_internal_vtab(table).map(drop)
         })
     }
 
@@ -275,6 +293,7 @@ impl Database {
             schemas: self.schemas.clone(),
             own_schema: None,
             types: result_types::KnownTypes::default(),
+            copy: self.copy.clone(),
             broken: false,
             only_planned: false,
             spoiled: false,

@@ -5,6 +5,10 @@ use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
 /// Journals and locks of transactions.
 pub(crate) static JOURNALS: Pool = Pool::new();
+/// Private copies of transactions.
+pub(crate) static COPIES: Pool = Pool::new();
+/// Old pages that transactions may still read.
+pub(crate) static MOMENTS: Pool = Pool::new();
 /// Writes that wait.
 pub(crate) static WRITES: Pool = Pool::new();
 /// Reads that wait.

@@ -120,7 +120,7 @@ pub struct TransactionStats {
     /// Bytes that journals and locks take now.
     pub memory_bytes: u64,
     /// Counts of `suspend`, `resume`, `group_commit`, `conflict`, `deadlock`, `lock_wait`, `lock_timeout`,
-    /// `table_lock_expired`, `whole` and `overlap`.
+    /// `table_lock_expired`, `whole`, `overlap`, `statement_on_copy`, `copy_opened` and `read_of_first_snapshot`.
     pub events: BTreeMap<&'static str, u64>,
     /// Transactions that had to keep the write lock, by reason.
     pub pinned: BTreeMap<&'static str, u64>,

@@ -42,7 +42,7 @@ use crate::result::{Described, Params, ResultSet};
 use crate::rights::Rights;
 use crate::statement_gate::search::WORDS_PREFIX;
 use crate::statement_gate::{self, BeginKind, Kind, SessionValues, Settings};
-use crate::statement_options::{OnWarning, Piece, PlanOptions, StatementOptions};
+use crate::statement_options::{OnWarning, Piece, PlanOptions, Repeatable, StatementOptions};
 use crate::stats::{Asked, Family};
 use crate::threads::cancel::{Cancel, CancelOnDrop, Remarks};
 use crate::threads::describing;
@@ -51,6 +51,7 @@ use crate::threads::handing;
 use crate::threads::idempotency::{self, Once};
 use crate::threads::jobs::{ReadJob, Whole, WriteJob, WriterJob};
 use crate::threads::known::{Class, Known};
+use crate::threads::private::moments::Moment;
 use crate::threads::read_queue::Waiting;
 use crate::threads::rebuilds::Wish;
 use crate::threads::shared::Shared;
@@ -73,6 +74,8 @@ pub struct Session {
     /// The error of the last statement stands for no refusal.
     is_error_final: bool,
     transaction: Option<OpenTransaction>,
+    /// See [`Self::keep_snapshot`].
+    snapshot: Option<Arc<Moment>>,
     streamed: Option<pieces::Streamed>,
     /// Why this node has rolled a transaction back whose client has not ended it yet. The rest of it
     /// must not run on its own.
@@ -142,6 +145,7 @@ impl Session {
             values: SessionValues::default(),
             is_error_final: false,
             transaction: None,
+            snapshot: None,
             streamed: None,
             ended: None,
             ending: Ending::default(),
@@ -492,6 +496,11 @@ impl Session {
             return (Asked::Read, Err(error));
         }
         self.ending = Ending::of(&inspected.kind);
+        if let (Kind::Begin(_), Some(Repeatable::Earlier { position, .. })) =
+            (&inspected.kind, options.repeatable)
+        {
+            self.keep_snapshot(position);
+        }
         match &inspected.kind {
             Kind::Empty => (Asked::Read, Ok(ResultSet::default())),
             Kind::Read if inspected.sql.contains(WORDS_PREFIX) => {

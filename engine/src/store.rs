@@ -19,7 +19,7 @@
 //! ```
 //!
 //! Every connection is made here and nowhere else, because a connection that forgets the
-//! capture setting writes rows that no replica ever sees. There are four kinds:
+//! capture setting writes rows that no replica ever sees. There are five kinds:
 //!
 //! | kind | writes | capture | foreign keys | used by |
 //! |---|---|---|---|---|
@@ -27,6 +27,7 @@
 //! | [`Store::capturing`] | user data | `id`, read back | as asked | the writer, transactions |
 //! | [`Store::internal`] | node-local tables only | off | off | trim, floor, slots |
 //! | [`Store::applying`] | batches | off | off, checks off | the applier |
+//! | `Store::private_copy` | never committed | as its use needs | as asked | concurrent transactions |
 
 use std::fs::File;
 use std::ops::DerefMut;
@@ -37,6 +38,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 
+use crate::adapter::copy::Pages;
 use crate::adapter::{CaptureSetting, Connection, Database, Unpooled};
 use crate::budget::{Account, CACHES, CacheShare, PlanShare};
 use crate::checks::live_check;
@@ -366,6 +368,27 @@ impl Store {
         connection.ignore_check_constraints();
         ensure_log_table(&mut connection)?;
         Ok(connection)
+    }
+
+    /// Opens a private copy on pages of this size. With a setting for foreign keys it runs statements as a capturing
+    /// connection does. Without one it takes rows as they are.
+    pub(crate) fn private_copy(
+        &self,
+        pages: (Arc<dyn Pages>, usize),
+        foreign_keys: Option<bool>,
+    ) -> Result<Connection> {
+        let connection = self.configured(self.database.copy(pages)?.connect()?)?;
+        let mut connection = connection.for_session(foreign_keys == Some(true));
+        match foreign_keys {
+            Some(_) => connection.set_capture_setting(&CaptureSetting::of_keys()),
+            None => connection.ignore_check_constraints(),
+        }
+        Ok(connection)
+    }
+
+    /// Returns the usual size of a connection's page cache.
+    pub(crate) fn cache_bytes(&self) -> usize {
+        (self.cache_kib as usize) << 10
     }
 
     /// True when a named database should open no connection that it can do without.

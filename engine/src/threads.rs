@@ -41,6 +41,7 @@ pub(crate) mod outlet;
 mod own_words;
 mod passing;
 mod plans;
+pub(crate) mod private;
 pub(crate) mod queue;
 mod quoted_definitions;
 mod quoted_strings;

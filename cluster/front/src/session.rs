@@ -225,6 +225,13 @@ impl Session {
         self.awaited.is_none()
     }
 
+    /// See [`EngineSession::keep_snapshot`].
+    pub fn keep_snapshot(&mut self, position: u64) {
+        if let Ok(local) = self.local.open() {
+            local.keep_snapshot(position);
+        }
+    }
+
     /// The memory reserved for the results given so far. Keep it until they have been sent.
     pub fn take_result_memory(&mut self) -> Reservation {
         std::mem::take(&mut self.result_memory)

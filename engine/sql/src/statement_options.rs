@@ -34,7 +34,8 @@ pub struct StatementOptions {
 pub enum Repeatable {
     /// It runs now.
     Now,
-    /// It has run before the transaction's first write, on the client's node, and is only noted.
+    /// It has run before the transaction's first write, on the client's node, and is only noted. On a BEGIN, it names the
+    /// snapshot from which the transaction goes on.
     Earlier {
         /// The position of that snapshot, or zero if it is unknown.
         position: u64,

@@ -95,6 +95,20 @@ impl Connection {
         outcome
     }
 
+    /// Calls `run` while these tables have no triggers. The connection must never write to them in another way.
+    pub(crate) fn without_triggers<'t, T>(
+        &mut self,
+        tables: impl Iterator<Item = &'t str>,
+        run: impl FnOnce(&mut Self) -> Result<T>,
+    ) -> Result<T> {
+        let schema = self.inner.current_schema();
+        let with_triggers = tables.filter(|it| schema.get_triggers_for_table(ROOT, it).count() > 0);
+        let edits = with_triggers.map(|it| Edit::Triggers(it.to_owned(), Vec::new()));
+        let edits = edits.collect();
+        drop(schema);
+        self.run_under(edits, run)
+    }
+
     /// Calls `run` under the edits. It shares no prepared statement with the code before and after it.
     pub(super) fn run_apart_under<T>(
         &mut self,

@@ -70,6 +70,8 @@ pub(super) fn swap(
 ) -> Result<Option<Replaced>> {
     let (mut connection, path) = (shared.store.internal()?, shared.store.database_path());
     let blocked = shared.store.database().hooks().block_reads();
+    shared.moments.lose_all();
+    shared.copies.close(shared, true);
     empty_log(shared, &mut connection, tracker)?;
     on_point();
     let sums = finish()?;

@@ -423,6 +423,16 @@ impl Locks {
         state.transactions.iter().filter(is_busy).count()
     }
 
+    /// Returns whether another session has a concurrent transaction that has not been silent for so long.
+    pub(crate) fn has_active_others(&self, owner: Owner, silence: Duration) -> bool {
+        let now = Instant::now();
+        self.lock().transactions.iter().any(|(other, open)| {
+            *other != owner
+                && open.isolation != Isolation::Serial
+                && open.idle_since.is_none_or(|since| now - since < silence)
+        })
+    }
+
     /// Tells the writer whether another transaction is in the middle of its turn. One that has the turn and is not
     /// suspended still waits for the write lock, and has not been told that it is alone.
     pub(crate) fn is_turn_under_way(&self, owner: Owner) -> bool {
@@ -732,8 +742,8 @@ impl State {
         {
             self.has_logged_serial_wait = true;
             tracing::info!(
-                "a serial transaction has kept a writer waiting for a second; with \
-                 sql.transactions = \"concurrent\" writers wait only for the rows that they share"
+                "a serial transaction has kept a writer waiting for a second; concurrent \
+                 transactions wait only for the rows that they share"
             );
         }
     }

@@ -134,6 +134,11 @@ impl Ledger {
         self.before
     }
 
+    /// Returns the state of the pages before the transaction.
+    pub(crate) fn begun(&self) -> Watermark {
+        self.begun
+    }
+
     /// An error if the transaction has changed more than a COMMIT has memory for.
     pub fn check_size(&self, connection: &mut Connection, bytes_max: u64) -> Result<()> {
         match bulk::fit_commit(connection, (self.begun, self.before), (bytes_max, 0))? {

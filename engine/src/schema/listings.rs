@@ -11,6 +11,7 @@ use std::sync::Arc;
 
 use tidegate_sql::builtins;
 
+use crate::adapter::copy::Pages;
 use crate::adapter::{Database, Inside, Listing, Reads};
 use crate::ddl::fold;
 use crate::error::Result;
@@ -28,9 +29,17 @@ use crate::value::Value;
 impl Database {
     /// Opens the file, creating it when absent. Statements can read the listings.
     pub fn open(path: &Path) -> Result<Self> {
-        let database = Self::open_with(path, ALL.iter().copied())?;
-        database.add_function(crate::search::function::SEARCH)?;
-        Ok(database)
+        Self::open_with(path, ALL.iter().copied())?.with_search()
+    }
+
+    /// Opens a private copy that reads pages of this size, and has the same functions.
+    pub(crate) fn copy(&self, pages: (Arc<dyn Pages>, usize)) -> Result<Self> {
+        self.copy_with(pages, ALL.iter().copied())?.with_search()
+    }
+
+    fn with_search(self) -> Result<Self> {
+        self.add_function(crate::search::function::SEARCH)?;
+        Ok(self)
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use tokio::sync::oneshot;
 use tokio::task::coop::consume_budget;
@@ -10,6 +10,7 @@ use tokio::task::coop::consume_budget;
 use super::Session;
 use crate::activity::Phase;
 use crate::adapter::recording::Recording;
+use crate::change::Seq;
 use crate::error::{Error, Result};
 use crate::locking::table::TURN;
 use crate::locking::{Isolation, OnLocked};
@@ -19,6 +20,7 @@ use crate::statement_options::{Piece, Repeatable, StatementOptions};
 use crate::threads::cancel::{Cancel, CancelOnDrop};
 use crate::threads::inline_reads;
 use crate::threads::journal::Journal;
+use crate::threads::private::running;
 use crate::threads::shared::Role;
 use crate::threads::snapshot_reads::{CHANGED_SQL, Read};
 use crate::threads::statement::{Reply, RunLimits};
@@ -39,12 +41,21 @@ enum Shortcut {
 }
 
 impl Session {
+    /// The next transaction will go on from the snapshot of this position, so its pages are kept, if this node is the primary.
+    pub fn keep_snapshot(&mut self, position: u64) {
+        let (shared, position) = (self.shared(), Seq::new(position));
+        let kept = self.snapshot.clone().filter(|it| it.position == position);
+        let keep = || (shared.role() == Role::Primary).then(|| shared.moment(position))?;
+        self.snapshot = kept.or_else(keep);
+    }
+
     pub(super) async fn open_transaction(
         &mut self,
         sql: &str,
         kind: BeginKind,
         params: &Params,
     ) -> Result<ResultSet> {
+        let snapshot = self.snapshot.take();
         if self.shared().role() == Role::Closed {
             return Err(Error::Closed);
         }
@@ -68,6 +79,7 @@ impl Session {
         if let Some(activity) = &self.activity {
             activity.note_transaction(Box::new(opened.handle()));
         }
+        opened.when_suspended(|journal| journal.reads.expect(snapshot));
         self.transaction = Some(opened);
         self.has_strict_definitions = true;
         match is_concurrent {
@@ -219,12 +231,20 @@ impl Session {
         match transaction.loan().offer(self.shared(), step) {
             Offered::Answered(time) => took = time,
             Offered::Unsettled => transaction.wake(),
-            Offered::Declined(step) => {
-                if let Err(error) = self.shared().send_step(transaction, Step::Run(step)) {
+            Offered::Declined(step) => match transaction.send(Step::Run(step)) {
+                Ok(None) => {}
+                Ok(Some(suspended)) => {
+                    let started = Instant::now();
+                    match running::on_session(self.shared(), suspended) {
+                        Some(suspended) => self.shared().push_resume(suspended),
+                        None => took = started.elapsed(),
+                    }
+                }
+                Err(error) => {
                     self.transaction = None;
                     return Err(error);
                 }
-            }
+            },
         }
         let answer = guard.answer(answer).await?;
         self.result_memory = guard.disarm();
@@ -241,14 +261,14 @@ impl Session {
 
     fn shortcut(&self, sql: &str, options: &StatementOptions) -> Option<Shortcut> {
         let transaction = self.transaction.as_ref()?;
-        let (isolation, has_written, is_unchecked) =
-            transaction.when_suspended(|j| (j.isolation, j.has_written, j.is_unchecked))?;
+        let (isolation, has_written) =
+            transaction.when_suspended(|j| (j.isolation, j.has_written))?;
         let known = self
             .known(&self.shared().facts.get(), sql, &options.plan)
             .ok()?;
         match known.kind {
             Kind::Rollback => Some(Shortcut::Rollback),
-            Kind::Commit if !has_written && !is_unchecked => Some(Shortcut::Commit),
+            Kind::Commit if !has_written => Some(Shortcut::Commit),
             Kind::Read if isolation.reads_committed() && options.locks.is_none() => {
                 // The writer has looked its tables up if it has run it in such a transaction before.
                 let access = known.access[usize::from(self.foreign_keys)].get();
@@ -301,6 +321,7 @@ impl Session {
             reserves_ids: false,
         };
         let remembered = self.with_journal(|journal| {
+            journal.reads.keep_pages(self.shared());
             let read = Read {
                 request,
                 recording: Recording::default(),

@@ -175,24 +175,26 @@ impl Checkpointer {
         // Reads that had to be stopped would begin again, and be stopped a second time.
         let closed = (was_overtaken || has_stopped_reads.get()).then_some(drained);
         let durable = shared.store.guard().header().durable;
-        let outcome = running(shared, || {
-            connection.checkpoint_until(until.unwrap_or(u64::MAX))
+        let outcome = (shared.moments).around_checkpoint(&mut connection, |connection| {
+            let outcome = running(shared, || {
+                connection.checkpoint_until(until.unwrap_or(u64::MAX))
+            });
+            match (outcome, until) {
+                (Ok(_), None) => match closed.or_else(drain) {
+                    Some(_drained) => running(shared, || shared.store.checkpoint(connection)),
+                    None => {
+                        shared.was_overtaken.store(true, Ordering::Relaxed);
+                        // The log stays in use, and damage to it must still be told from a torn end.
+                        shared
+                            .store
+                            .guard()
+                            .update(|header| header.durable = durable);
+                        Ok(false)
+                    }
+                },
+                (outcome, _) => outcome,
+            }
         });
-        let outcome = match (outcome, until) {
-            (Ok(_), None) => match closed.or_else(drain) {
-                Some(_drained) => running(shared, || shared.store.checkpoint(&mut connection)),
-                None => {
-                    shared.was_overtaken.store(true, Ordering::Relaxed);
-                    // The log stays in use, and damage to it must still be told from a torn end.
-                    shared
-                        .store
-                        .guard()
-                        .update(|header| header.durable = durable);
-                    Ok(false)
-                }
-            },
-            (outcome, _) => outcome,
-        };
         shared
             .counters
             .checkpoint_seconds

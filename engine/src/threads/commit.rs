@@ -17,6 +17,7 @@ use crate::log::former_keys;
 use crate::log::logged::{self, Ledger, Sealed};
 use crate::overlap;
 use crate::reserve::Claim;
+use crate::threads::private::changes::Changed;
 use crate::threads::shared::Shared;
 use crate::threads::size_limit;
 use crate::watchdog::Call;
@@ -83,6 +84,30 @@ pub(crate) fn commit(
         let why = "this cluster is becoming a shard, and `default` is on shard s1. Nothing was changed; connect again";
         return Err(CommitFailure::NotTried(Error::Fenced(why.to_owned())));
     }
+    let began = (sealed.before, ledger.begun());
+    let changed = match shared.copies.are_open() {
+        true => Changed::of(sealed, connection, &shared.facts.get()),
+        false => Ok(None),
+    };
+    let changed = match changed {
+        Err(error) if connection.is_autocommit() => return Err(CommitFailure::Uncaptured(error)),
+        changed => changed.ok().flatten(),
+    };
+    // The engine may move the head even for a transaction that has changed no row.
+    shared.moments.note_commit(began.0, began.1);
+    shared.changes.begin_commit(began, changed);
+    let stage = shared.stage.open();
+    let outcome = write_commit(connection, sealed, shared);
+    drop(stage);
+    shared.changes.end_commit(shared.head.borrow().seq);
+    outcome
+}
+
+fn write_commit(
+    connection: &mut Connection,
+    sealed: Sealed,
+    shared: &Shared,
+) -> Result<Seq, CommitFailure> {
     let started = Instant::now();
     // Until the head has moved: a linearizable read waits for that.
     let _running = Running::begin(shared);

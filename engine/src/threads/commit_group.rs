@@ -84,7 +84,6 @@ impl Group<'_> {
             let replay = Replay {
                 cancel: &cancel,
                 time_left,
-                chosen: None,
                 from,
                 checks_reads: false,
             };

@@ -28,8 +28,11 @@ use crate::threads::step::Request;
 use crate::threads::touched::Touched;
 use crate::value::ValueRef;
 
-/// A transaction whose replay is no dearer than this is suspended as soon as another writer waits.
-const CHEAP_REPLAY: Duration = Duration::from_millis(1);
+/// A transaction whose replay is no dearer than this is suspended as soon as another writer waits, even without a
+/// private copy to go on with.
+pub(crate) const CHEAP_REPLAY: Duration = Duration::from_millis(1);
+/// A transaction gets no further copy once its rebases have taken so many times its replay, and at least [`HELD_MIN`].
+const REBASES_MAX: u32 = 4;
 /// A busy transaction keeps other writers waiting for so many times the cost of its replay ...
 const HELD_PER_REPLAY: u32 = 10;
 /// ... or for this time, if that is more.
@@ -52,8 +55,12 @@ pub(crate) struct Journal {
     pub(crate) has_written: bool,
     /// One of its statements has freed it from the time limits.
     pub(crate) is_untimed: bool,
-    /// A locking read has run after a partial replay, so the earlier ones may not have been true at its time.
-    pub(crate) is_unchecked: bool,
+    /// The replays on its private copies have taken this long.
+    pub(crate) rebasing: Duration,
+    /// Its changed pages have not fitted into a copy.
+    pub(crate) has_outgrown_copy: bool,
+    /// There was no memory for a copy when it last needed one.
+    pub(crate) lacks_copy: bool,
     pub(crate) opened_by_savepoint: bool,
     /// The changed rows up to this position are in the digest of some entry.
     pub(crate) mark: Option<Seq>,
@@ -114,7 +121,7 @@ pub(crate) enum Effect {
     Nothing,
     /// Rows of the tables that it writes, which depend on those that it reads.
     Write(Written),
-    /// A savepoint, or a write of a serial transaction: it is in every replay.
+    /// A savepoint, or a write of a serial transaction.
     Control,
 }
 
@@ -142,7 +149,9 @@ impl Journal {
             is_suspended: isolation != Isolation::Serial,
             has_written: false,
             is_untimed: false,
-            is_unchecked: false,
+            rebasing: Duration::ZERO,
+            has_outgrown_copy: false,
+            lacks_copy: false,
             opened_by_savepoint: false,
             mark: None,
             savepoints: Vec::new(),
@@ -213,7 +222,11 @@ impl Journal {
         if self.pin.is_some() || !self.may_yield {
             return None;
         }
-        let is_due = self.cost <= CHEAP_REPLAY || held >= HELD_MIN.max(self.cost * HELD_PER_REPLAY);
+        let cheap = match self.suits_copy() && !self.lacks_copy {
+            true => HELD_MIN,
+            false => CHEAP_REPLAY,
+        };
+        let is_due = self.cost <= cheap || held >= HELD_MIN.max(self.cost * HELD_PER_REPLAY);
         Some(if is_due {
             Duration::ZERO
         } else {
@@ -221,37 +234,11 @@ impl Journal {
         })
     }
 
-    /// The entries that a statement with this reach depends on, if replaying them alone is cheap and saves work.
-    ///
-    /// Only under READ COMMITTED, where a statement promises nothing about the earlier ones. COMMIT replays all.
-    pub(crate) fn entries_for(&self, access: &Access) -> Option<Vec<bool>> {
-        if !self.isolation.reads_committed() || !access.is_complete() {
-            return None;
-        }
-        let mut needed: Vec<&Name> = access.tables().collect();
-        let (mut chosen, mut cost) = (vec![false; self.entries.len()], Duration::ZERO);
-        for (entry, is_chosen) in self.entries.iter().zip(&mut chosen).rev() {
-            let Entry::Statement(recorded) = entry else {
-                continue;
-            };
-            match &recorded.effect {
-                Effect::Nothing => continue,
-                Effect::Control => {}
-                Effect::Write(Written { access, .. }) => {
-                    if !access.written.iter().any(|table| needed.contains(&table)) {
-                        continue;
-                    }
-                    access
-                        .is_complete()
-                        .then(|| needed.extend(access.tables()))?;
-                }
-            }
-            (*is_chosen, cost) = (true, cost + recorded.took);
-            if cost > CHEAP_REPLAY {
-                return None;
-            }
-        }
-        chosen.contains(&false).then_some(chosen)
+    /// Returns whether a private copy would save it replays.
+    pub(crate) fn suits_copy(&self) -> bool {
+        self.isolation != Isolation::Serial
+            && !self.has_outgrown_copy
+            && self.rebasing <= HELD_MIN.max(self.cost * REBASES_MAX)
     }
 
     /// True when a read with this reach can see nothing of what the transaction has written.

@@ -197,7 +197,20 @@ impl Asking<'_> {
 }
 
 impl Naming {
-    /// Returns the rows on which alone a query depends, if it names them by a key and all of them exist.
+    /// Returns whether the statement reaches this table only by keys. A parent counts if its rows are locked.
+    pub(crate) fn reaches_by_keys(&self, table: &Name, locks_parents: bool) -> bool {
+        let mut keys = self.offered.iter().flat_map(|it| &it.keys);
+        let is_parent =
+            locks_parents && keys.any(|it| it.role == Role::Parent && it.table.name == *table);
+        (self.keyed.as_ref()).is_some_and(|own| own == table || is_parent)
+    }
+
+    /// Returns whether the statement finds existing rows by a key, and no others.
+    pub(crate) fn seeks_rows(&self) -> bool {
+        self.only_keys.is_some()
+    }
+
+    /// Returns the rows on which alone a statement depends, if it names them by a key and all of them exist.
     pub(crate) fn all_rows(
         &self,
         connection: &mut Connection,

@@ -25,8 +25,6 @@ pub(crate) struct Replay<'a> {
     /// Of the statement that needs it.
     pub(crate) cancel: &'a Arc<Cancel>,
     pub(crate) time_left: Duration,
-    /// See [`Journal::entries_for`]. `None` for all.
-    pub(crate) chosen: Option<&'a [bool]>,
     /// In a shared commit: the end of what other transactions have written.
     pub(crate) from: Option<Seq>,
     /// The plain reads that others may have changed are repeated too, each in its place.
@@ -82,9 +80,10 @@ impl Journal {
     ) -> Result<bool> {
         let started = Instant::now();
         self.mark = replay.from;
+        self.reads.note_replay();
         let mut entries = std::mem::take(&mut self.entries);
         let mut outcome = Ok(true);
-        for at in (0..entries.len()).filter(|at| replay.chosen.is_none_or(|chosen| chosen[*at])) {
+        for at in 0..entries.len() {
             outcome = self.check_reads(at, transaction, replay);
             if !matches!(outcome, Ok(true)) {
                 break;
@@ -105,8 +104,8 @@ impl Journal {
         if matches!(outcome, Ok(true)) {
             outcome = self.check_reads(self.entries.len(), transaction, replay);
         }
-        if matches!(outcome, Ok(true)) && replay.chosen.is_none() {
-            (self.is_unchecked, self.suspects) = (false, Default::default());
+        if matches!(outcome, Ok(true)) {
+            self.suspects = Default::default();
             if !replay.checks_reads {
                 self.cost = started.elapsed();
             }

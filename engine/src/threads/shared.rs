@@ -29,6 +29,10 @@ use crate::threads::cancel::{Cancel, Reason};
 use crate::threads::facts::{CurrentFacts, Facts};
 use crate::threads::jobs::WriterJob;
 use crate::threads::lasting::Lasting;
+use crate::threads::private::changes::Changes;
+use crate::threads::private::moments::{Moment, Moments};
+use crate::threads::private::pool::Copies;
+use crate::threads::private::stage::Stage;
 use crate::threads::queue::{Queue, Refused};
 use crate::threads::ranges::Ranges;
 use crate::threads::read_queue::{self, ReadQueue, Waiting};
@@ -80,6 +84,10 @@ pub(crate) struct Shared {
     pub(crate) was_overtaken: AtomicBool,
     pub(crate) locks: Locks,
     pub(super) ranges: Ranges,
+    pub(crate) copies: Copies,
+    pub(crate) moments: Moments,
+    pub(super) changes: Changes,
+    pub(super) stage: Stage,
     pub(crate) overlap: Overlap,
     pub(crate) head: watch::Sender<Head>,
     pub(crate) floor: watch::Sender<Seq>,
@@ -139,6 +147,10 @@ impl Shared {
             was_overtaken: AtomicBool::new(false),
             locks: Locks::new(tenant.as_deref()),
             ranges: Ranges::default(),
+            copies: Copies::new(is_named),
+            moments: Moments::new(is_named),
+            changes: Changes::default(),
+            stage: Stage::default(),
             overlap: Overlap::of(&store, head),
             head: watch::Sender::new(Head {
                 seq: head,
@@ -341,6 +353,11 @@ true => Ok(()),
             self.push_resume(start);
         }
         Ok(())
+    }
+
+    /// Keeps the pages of a position readable for as long as the result is kept, if they still are.
+    pub(crate) fn moment(&self, position: Seq) -> Option<Arc<Moment>> {
+        self.moments.of(position, || self.head.borrow().seq)
     }
 
     /// Keeps a suspended transaction until its next step.

@@ -1,8 +1,8 @@
 //! Keeps the plain reads of a transaction at one moment after it has begun to write (ADR 477).
 //!
-//! Such a read runs on the newest commit, with the transaction's own writes. Its answer is that of the transaction's
-//! **moment** if nobody else has changed its tables since. Otherwise the moment must move to the newest commit, which it
-//! may do only if every earlier read would have given the same rows there.
+//! Such a read runs on a later commit, with the transaction's own writes. Its answer is that of the transaction's
+//! **moment** if nobody else has changed its tables since. Otherwise it runs on the kept pages of the moment. Without those
+//! the moment must move to the later commit, which it may do only if every earlier read would have given the same rows there.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -16,6 +16,8 @@ use crate::locking::manager::Charge;
 use crate::locking::table::Name;
 use crate::names;
 use crate::threads::access::Access;
+use crate::threads::private::moments::Moment;
+use crate::threads::shared::Shared;
 use crate::threads::step::Request;
 use crate::value::Value;
 
@@ -34,6 +36,12 @@ const CHECKING_MAX: Duration = Duration::from_secs(1);
 pub(crate) struct SnapshotReads {
     /// All reads so far were true at this position. The first one sets it.
     moment: Option<Seq>,
+    /// This keeps the pages of the moment, or of the position that the session expects to become it.
+    pages: Option<Arc<Moment>>,
+    /// The pages of the moment have been asked for.
+    has_asked_for_pages: bool,
+    /// This counts the replays and undos, after each of which the change log has other positions for the written rows.
+    run: u64,
     /// Others have changed these tables between the moment and `scanned`.
     changed: Tables,
     scanned: Seq,
@@ -104,6 +112,46 @@ impl SnapshotReads {
         self.writes
     }
 
+    /// Returns whether the moment lies behind this position, or is still to come.
+    pub(crate) fn is_after(&self, position: Seq) -> bool {
+        self.moment.is_none_or(|moment| moment > position)
+    }
+
+    /// Keeps the pages of the snapshot that the session has read before its first write.
+    pub(crate) fn expect(&mut self, pages: Option<Arc<Moment>>) {
+        self.pages = pages;
+    }
+
+    /// Keeps the pages of the moment from now on, if no checkpoint has overwritten them yet.
+    pub(crate) fn keep_pages(&mut self, shared: &Shared) {
+        if let Some(moment) = self.moment
+            && !std::mem::replace(&mut self.has_asked_for_pages, true)
+        {
+            let kept = self.pages.take().filter(|it| it.position == moment);
+            self.pages = kept.or_else(|| shared.moment(moment));
+        }
+    }
+
+    pub(crate) fn pages(&self) -> Option<Arc<Moment>> {
+        (self.pages.clone()).filter(|it| Some(it.position) == self.moment && !it.is_lost())
+    }
+
+    pub(crate) fn forget_pages(&mut self) {
+        self.pages = None;
+    }
+
+    pub(crate) fn run(&self) -> u64 {
+        self.run
+    }
+
+    pub(crate) fn note_replay(&mut self) {
+        self.run += 1;
+    }
+
+    pub(crate) fn has_written_any(&self, access: &Access) -> bool {
+        access.tables().any(|it| self.written.contains_key(it))
+    }
+
     /// Sets the moment, unless an earlier read has done so.
     pub(crate) fn begin_at(&mut self, position: Seq) {
         if self.moment.is_none() {
@@ -114,10 +162,11 @@ impl SnapshotReads {
     /// Returns the parameters of [`CHANGED_SQL`] if a read at this position needs its rows.
     pub(crate) fn stretch_to(&mut self, position: Seq) -> Option<[Value; 2]> {
         self.begin_at(position);
-        let length = position.get().checked_sub(self.scanned.get());
-        self.changed.is_all |= length.is_none_or(|it| it > STRETCH_MAX);
+        // A private copy may see less than a read outside it has seen.
+        let length = position.get().saturating_sub(self.scanned.get());
+        self.changed.is_all |= self.is_after(position) || length > STRETCH_MAX;
         let bounds = [self.scanned, position].map(|it| it.to_sql().into());
-        (!self.changed.is_all && length != Some(0)).then_some(bounds)
+        (!self.changed.is_all && length > 0).then_some(bounds)
     }
 
     /// Takes the rows of that query.
@@ -154,7 +203,7 @@ impl SnapshotReads {
 
     pub(crate) fn move_to(&mut self, position: Seq) {
         (self.moment, self.scanned) = (Some(position), position);
-        self.changed = Tables::default();
+        (self.changed, self.has_asked_for_pages) = (Tables::default(), false);
     }
 
     /// Keeps a read, as far as memory allows.
@@ -181,6 +230,7 @@ impl SnapshotReads {
 
     /// A ROLLBACK TO counts as a write of every table that was written.
     pub(crate) fn note_undo(&mut self) {
+        self.run += 1;
         self.writes += 1;
         self.written.values_mut().for_each(|it| *it = self.writes);
     }

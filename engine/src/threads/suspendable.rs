@@ -7,15 +7,18 @@
 //! A statement that needs a lock which another transaction holds is undone, by suspending the transaction without it.
 //! It is answered with [`Error::Busy`], and its session waits for the lock and sends it again.
 //!
-//! Under READ COMMITTED a statement may be run after a **partial** replay, of only the writes that it can see. The
-//! transaction is then suspended again at once: it is never pinned or committed in that state.
+//! A concurrent transaction that has company is resumed on a `private` copy, where it stays between its statements. It is
+//! never pinned or committed there.
 //!
 //! This file has what all kinds share; `serial`, `concurrent` and `locking_reads` say which locks each kind takes, and
-//! `claims` how it gets them. `plain_reads` keeps the reads of REPEATABLE READ at one moment.
+//! `claims` how it gets them. `plain_reads` and `first_snapshot` keep the reads of REPEATABLE READ at one moment, and
+//! `on_copy` finds out when a copy lacks a commit that matters.
 
 mod claims;
 mod concurrent;
+mod first_snapshot;
 mod locking_reads;
+mod on_copy;
 mod plain_reads;
 mod serial;
 
@@ -41,12 +44,14 @@ use crate::threads::journal::{Effect, Entry, Journal, Recorded, Written, digest_
 use crate::threads::known::Known;
 use crate::threads::loan::Loan;
 use crate::threads::outlet::Outlet;
+use crate::threads::private::changes::Base;
 use crate::threads::replay::Replay;
 use crate::threads::shared::Shared;
 use crate::threads::statement::Reply;
 use crate::threads::step::Request;
 use crate::threads::transaction::{Detached, Transaction};
 use crate::threads::writing_loan::{LentWriting, Unsettled};
+pub(crate) use on_copy::OnCopy;
 
 /// A transaction whose replay would take longer is pinned.
 const REPLAY_TIME_MAX: Duration = Duration::from_secs(5);
@@ -57,8 +62,8 @@ pub(crate) struct Suspendable<'a> {
     holder: Holder,
     transaction: Transaction<'a>,
     journal: &'a mut Journal,
-    /// Some writes of the journal are not in the engine's transaction.
-    is_partial: bool,
+    /// It is set while the statement runs on a private copy.
+    base: Option<Base>,
     /// The present statement has said NOWAIT or SKIP LOCKED.
     is_impatient: bool,
 }
@@ -67,8 +72,10 @@ pub(crate) struct Suspendable<'a> {
 enum Stop {
     /// It must wait for this lock.
     Blocked(Claim),
-    /// It would pin a transaction that was replayed in part.
-    NeedsAll,
+    /// Its private copy lacks a commit that concerns it.
+    Behind,
+    /// It cannot run on a private copy.
+    Unfit,
     Failed(Error),
 }
 
@@ -97,7 +104,7 @@ impl<'a> Suspendable<'a> {
             holder,
             transaction,
             journal,
-            is_partial: false,
+            base: None,
             is_impatient: false,
         }
     }
@@ -128,7 +135,7 @@ impl<'a> Suspendable<'a> {
 
     /// Rolls back what is left of it, and gives back the write lock.
     pub(crate) fn end(&mut self) {
-        (self.journal.is_suspended, self.is_partial) = (false, false);
+        self.journal.is_suspended = false;
         self.transaction.roll_back();
         self.transaction.let_go();
     }
@@ -179,27 +186,14 @@ impl<'a> Suspendable<'a> {
 
     /// Runs a statement, which must not take longer than `time_left`. A suspended transaction must be on the writer.
     pub(crate) fn run(&mut self, mut request: Request, time_left: Duration) -> Result<Reply> {
-        self.is_impatient = request.options.on_locked() != OnLocked::Wait;
-        self.journal.is_untimed |= request.options.is_untimed;
-        if let Some(Repeatable::Earlier { position, digest }) = request.options.repeatable {
-            self.note_earlier_read(&mut request, Seq::new(position), digest);
-            let (result, values) = (ResultSet::default(), request.values);
-            return Ok(Reply { result, values });
-        }
-        let chosen = self.entries_for(&request);
-        // A locking read changes these.
-        let asked = (chosen.is_some()).then(|| (request.sql.clone(), request.want_rows));
-        let mut outcome = self.resume_and_run(&mut request, chosen.as_deref(), time_left);
-        if self.is_partial && self.transaction.is_open() {
-            self.set_aside();
-        }
-        if let (Err(Stop::NeedsAll), Some(asked)) = (&outcome, asked) {
-            (request.sql, request.want_rows) = asked;
-            outcome = self.resume_and_run(&mut request, None, time_left);
-        }
+        let outcome = self.attempt(&mut request, time_left);
+        self.conclude(outcome, request)
+    }
+
+    fn conclude(&mut self, outcome: Result<Reply, Stop>, request: Request) -> Result<Reply> {
         match outcome {
             Ok(reply) => Ok(reply),
-            Err(Stop::NeedsAll) => unreachable!("the whole journal was replayed"),
+            Err(Stop::Behind | Stop::Unfit) => unreachable!("these concern a copy"),
             Err(Stop::Failed(error)) if self.is_open() => Err(error),
             Err(Stop::Failed(error)) => Err(self.transaction.explain(error, &request.cancel)),
             Err(Stop::Blocked(claim)) => {
@@ -239,12 +233,14 @@ impl<'a> Suspendable<'a> {
         suspends
     }
 
-    fn resume_and_run(
-        &mut self,
-        request: &mut Request,
-        chosen: Option<&[bool]>,
-        time_left: Duration,
-    ) -> Result<Reply, Stop> {
+    fn attempt(&mut self, request: &mut Request, time_left: Duration) -> Result<Reply, Stop> {
+        self.is_impatient = request.options.on_locked() != OnLocked::Wait;
+        self.journal.is_untimed |= request.options.is_untimed;
+        if let Some(Repeatable::Earlier { position, digest }) = request.options.repeatable {
+            self.note_earlier_read(request, Seq::new(position), digest);
+            let (result, values) = (ResultSet::default(), request.values);
+            return Ok(Reply { result, values });
+        }
         if self.journal.is_suspended {
             let limits = &self.shared.options.limits;
             let known =
@@ -267,7 +263,6 @@ impl<'a> Suspendable<'a> {
             let replay = Replay {
                 cancel: &cancel,
                 time_left,
-                chosen,
                 from: None,
                 checks_reads: false,
             };
@@ -314,9 +309,12 @@ impl<'a> Suspendable<'a> {
         (self.journal.suspects).merge(locks.take_suspects(self.holder.owner));
         loop {
             let begun = (self.transaction).resume(cancel, self.journal.opened_by_savepoint);
-            self.is_partial = replay.chosen.is_some();
             match begun.and_then(|()| self.journal.replay(&mut self.transaction, replay)) {
                 Ok(true) => return Ok(()),
+                _ if self.has_copy_failed() => {
+                    self.journal.has_fallen_back = false;
+                    return Err(Stop::Unfit);
+                }
                 _ if std::mem::take(&mut self.journal.has_fallen_back) => self.end(),
                 Ok(false) => return Err(self.conflict().into()),
                 Err(error) => return Err(self.replay_failed(error, settles).into()),
@@ -375,7 +373,7 @@ impl<'a> Suspendable<'a> {
     }
 
     fn pin(&mut self, reason: Pin) {
-        assert!(!self.is_partial, "pinned without all of its writes");
+        assert!(self.base.is_none(), "pinned on a private copy");
         if self.journal.pin.is_none() {
             self.journal.pin = Some(reason);
             (self.journal.entries, self.journal.locked) = (Vec::new(), 0);

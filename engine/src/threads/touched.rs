@@ -25,6 +25,8 @@ pub(crate) struct Touched {
     rows: Vec<(Name, i64)>,
     /// Those of them that did not exist before.
     inserted: Vec<(Name, i64)>,
+    /// The log also shows a schema statement, a cleared table, or a change that leaves no row.
+    pub(crate) has_other_changes: bool,
 }
 
 impl Touched {
@@ -37,7 +39,7 @@ impl Touched {
         rows.dedup();
         Self {
             rows,
-            inserted: Vec::new(),
+            ..Self::default()
         }
     }
 
@@ -52,14 +54,19 @@ impl Touched {
         let sql = "SELECT change_id, change_type, table_name, id FROM turso_cdc \
                    WHERE change_id > ? ORDER BY change_id LIMIT ?";
         let (mut changes, mut count) = (Vec::<((Name, i64), bool)>::new(), 0);
+        let mut has_other_changes = false;
         let bounds = [mark.to_sql().into(), (ROWS_MAX as i64 + 1).into()];
         connection.query(sql, &bounds, |row| {
             count += 1;
             *mark = Seq::from_sql(row.integer(0)?).unwrap_or(*mark);
-            if row.integer(1)? == COMMIT_RECORD || !names::is_user(row.text(2)?) {
+            if row.integer(1)? == COMMIT_RECORD {
                 return Ok(());
             }
             let table = row.text(2)?;
+            if !names::is_user(table) {
+                has_other_changes |= [names::DDL_TABLE, names::TICK_TABLE].contains(&table);
+                return Ok(());
+            }
             let last = changes.last().map(|((last, _), _)| last);
             let last = last.filter(|last| names::same(last, table));
             let table = last.map_or_else(|| fold(table).into(), Name::clone);
@@ -73,6 +80,7 @@ impl Touched {
         let touched = Self {
             inserted: inserted.map(|(row, _)| row.clone()).collect(),
             rows: changes.into_iter().map(|(row, _)| row).collect(),
+            has_other_changes,
         };
         Ok((touched, count <= ROWS_MAX))
     }

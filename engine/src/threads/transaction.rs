@@ -90,6 +90,18 @@ impl Detached {
     pub(crate) fn facts(&self) -> &Facts {
         &self.facts
     }
+
+    pub(crate) fn is_writing(&self) -> bool {
+        self.state.writing.is_some()
+    }
+
+    pub(crate) fn connection(&mut self) -> &mut Connection {
+        &mut self.connection
+    }
+
+    pub(crate) fn into_connection(self) -> Connection {
+        *self.connection.0.expect("it is not lent")
+    }
 }
 
 /// What it holds.
@@ -541,7 +553,9 @@ impl<'a> Transaction<'a> {
         self.state.reading = None;
         self.state.writing = Some(Writing {
             ledger,
-            hold: cancel.hold_write_lock(),
+            hold: (!self.connection.is_copy())
+                .then(|| cancel.hold_write_lock())
+                .flatten(),
             _permit: permit,
         });
         Ok(())

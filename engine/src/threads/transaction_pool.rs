@@ -48,6 +48,7 @@ pub(crate) fn open(
     let (open, start) = transaction_link::pair(holder, foreign_keys, journal, move || {
         if let Some(shared) = engine.upgrade() {
             shared.locks.end(holder);
+            shared.copies.release(id, true);
             shared.transactions.forget(id);
         }
     });

@@ -7,8 +7,8 @@
 //! - **writes** outside transactions are run in groups, see `group`;
 //! - an interactive transaction asks for the write lock with a **loan**: the writer hands it
 //!   over and waits until it comes back;
-//! - a transaction that was suspended is **resumed** on this thread, see `suspendable`, and its COMMIT is
-//!   shared with others, see `commit_group`;
+//! - a transaction that was suspended is **resumed** on this thread, on its `private` copy or on the database itself, see
+//!   `suspendable`, and its COMMIT is shared with others, see `commit_group`;
 //! - **tasks** are the node's own: trimming, the floor, slots, openings;
 //! - between two jobs the writer checkpoints the write-ahead log when it is due.
 //!
@@ -44,6 +44,7 @@ use crate::threads::gathering;
 use crate::threads::group::Groups;
 use crate::threads::jobs::{Asker, LendJob, Task, WriteJob, WriteLock, WriterJob};
 use crate::threads::known::Known;
+use crate::threads::private::running;
 use crate::threads::queue::Popped;
 use crate::threads::shared::{STACK_BYTES, Shared};
 use crate::threads::transaction_link::Start;
@@ -71,6 +72,7 @@ pub(crate) fn spawn(
         lone_commits: 0,
         is_asleep: false,
         is_closed: false,
+        copies_closed: Instant::now(),
     };
     let writer = Arc::new(Writer {
         shared: shared.clone(),
@@ -103,6 +105,8 @@ struct Turn {
     /// The log is empty, and the loop of a named database waits without a timer. So the next write must wake it.
     is_asleep: bool,
     is_closed: bool,
+    /// The writer has then last looked for private copies that nobody uses.
+    copies_closed: Instant,
 }
 
 impl Writer {
@@ -127,7 +131,10 @@ impl Writer {
         {
             return Some(job);
         }
-        let write = || self.contained(|_| turn.take(WriterJob::Write(job), false));
+        let write = || {
+            let _stage = self.shared.stage.close();
+            self.contained(|_| turn.take(WriterJob::Write(job), false))
+        };
         hand_over_sockets(&runtime);
         at_disk(runtime.metrics().num_workers() - 1, write);
         drop(turn);
@@ -164,12 +171,16 @@ impl Writer {
     fn serve(&self, popped: Popped<WriterJob>) -> ControlFlow<(), bool> {
         let _span = self.shared.adopt_thread();
         let mut turn = self.turn.lock();
+        let _stage = self.shared.stage.close();
         turn.is_asleep = false;
         match popped {
             Popped::Entry(job) => gathering::serve(&self.shared, job, |job| turn.take(job, true)),
             Popped::TimedOut => {
                 turn.checkpointer.when_idle(&self.shared);
-                turn.is_asleep = self.shared.pool().is_some() && self.shared.wal_bytes() == 0;
+                self.shared.copies.close(&self.shared, false);
+                turn.is_asleep = self.shared.pool().is_some()
+                    && self.shared.wal_bytes() == 0
+                    && !self.shared.copies.are_open();
             }
             Popped::Closed => {
                 turn.close();
@@ -177,6 +188,10 @@ impl Writer {
             }
         }
         turn.checkpointer.when_due(&self.shared);
+        if turn.copies_closed.elapsed() >= EXPIRE_EVERY {
+            turn.copies_closed = Instant::now();
+            self.shared.copies.close(&self.shared, false);
+        }
         ControlFlow::Continue(turn.is_asleep)
     }
 
@@ -194,6 +209,7 @@ impl Writer {
 impl Turn {
     fn close(&mut self) {
         self.is_closed = true;
+        self.shared.copies.close(&self.shared, true);
         self.groups.close();
         if let Some(connection) = self.internal.take() {
             self.shared.retire(connection);
@@ -263,6 +279,9 @@ impl Turn {
 
     /// Serves a suspended transaction until it ends or is suspended again.
     fn resume(&mut self, start: Box<Start>) {
+        let Some(start) = running::on_writer(&self.shared, start) else {
+            return;
+        };
         let foreign_keys = start.inbox.foreign_keys;
         match self.groups.take_connection(foreign_keys) {
             Ok(connection) => {

@@ -112,16 +112,11 @@ impl LentWriting {
                 .remembered(&request.sql, &request.options.plan);
             known.is_some_and(|it| matches!(it.kind, Kind::Read | Kind::Write(_)) && it.was_quick())
         };
-        let has_threads = |it: Handle| it.runtime_flavor() == RuntimeFlavor::MultiThread;
         self.unsettled.is_none()
-            && !(self.journal.is_untimed
-                || request.options.is_untimed
-                || request.cancel.has_deadline())
-            && request.params.size_bytes() <= PARAMETER_BYTES_MAX
+            && may_run_here(&self.journal, request)
             && shared.writes.len() == 0
             && is_quick()
             && !(shared.locks).with_table(|table| table.is_contended(self.holder.owner))
-            && Handle::try_current().is_ok_and(has_threads)
     }
 
     /// Also returns whether the transaction still holds the write lock.
@@ -145,8 +140,16 @@ impl LentWriting {
     }
 }
 
+/// Returns whether the calling thread can keep the limits of a statement.
+pub(super) fn may_run_here(journal: &Journal, request: &Request) -> bool {
+    let has_threads = |it: Handle| it.runtime_flavor() == RuntimeFlavor::MultiThread;
+    !(journal.is_untimed || request.options.is_untimed || request.cancel.has_deadline())
+        && request.params.size_bytes() <= PARAMETER_BYTES_MAX
+        && Handle::try_current().is_ok_and(has_threads)
+}
+
 /// Runs a statement with the accounts and the pace of a transaction's thread.
-fn on_this_thread<T>(shared: &Shared, run: impl FnOnce() -> T) -> T {
+pub(super) fn on_this_thread<T>(shared: &Shared, run: impl FnOnce() -> T) -> T {
     struct Ends;
     impl Drop for Ends {
         fn drop(&mut self) {

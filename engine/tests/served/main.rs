@@ -17,6 +17,7 @@ mod loans;
 mod locks;
 mod overlap;
 mod plans;
+mod private_copies;
 mod rebuilds;
 mod replaced_tables;
 mod replays;

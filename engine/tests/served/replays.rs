@@ -1,4 +1,4 @@
-//! Replays that share a commit, and replays of a part of the journal.
+//! Replays that share a commit, and replays that are left out.
 
 use tidegate_engine::ErrorCode;
 use tidegate_engine::locking::Isolation;
@@ -27,7 +27,7 @@ async fn commit_together(node: &Node, sessions: Vec<Session>) -> Vec<Result<Resu
     outcomes
 }
 
-fn count(node: &Node, event: &str) -> u64 {
+pub(crate) fn count(node: &Node, event: &str) -> u64 {
     let stats = node.engine.transaction_stats();
     stats.events.get(event).copied().unwrap_or(0)
 }

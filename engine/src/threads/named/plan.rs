@@ -36,12 +36,14 @@ pub(crate) struct Naming {
     /// An UPDATE or DELETE with a join, or a text that was not looked into. InnoDB locks the rows that such a statement
     /// joins at every isolation level, so it must not outlast a change to them.
     pub(crate) may_join: bool,
-    /// The conditions by which it searches single tables.
+    /// The conditions by which it searches its tables.
     pub(crate) searches: Vec<Arc<Search>>,
     /// The tables that a write searches without naming a key, each with the query for those rows unless it reads all.
     pub(super) scanned: Vec<(Name, Option<Probe>)>,
-    /// It is a query that reads nothing but the rows of so many values of a key.
+    /// It finds nothing but the rows of so many values of a key.
     pub(super) only_keys: Option<u64>,
+    /// It reaches this table only through those rows, and through the keys of the rows that it writes.
+    pub(super) keyed: Option<Name>,
 }
 
 /// The condition by which a statement searches one table.
@@ -170,8 +172,10 @@ impl Naming {
             && let Ok(statement) = parse_one(&known.sql)
         {
             planner.statement(&statement)?;
-            if planner.is_write || selects_in(&known.sql) != 1 {
-                planner.naming.only_keys = None;
+            let is_simple = selects_in(&known.sql) == usize::from(!planner.is_write)
+                && matches!(planner.naming.on_duplicate, OnDuplicate::Fails);
+            if !is_simple {
+                (planner.naming.only_keys, planner.naming.keyed) = (None, None);
             }
         } else {
             planner.naming.may_join = true;
@@ -191,8 +195,13 @@ impl Source {
 
     /// The query for the ids of its rows, up to the end of its name.
     fn ids(&self) -> String {
+        self.ids_in(&self.sql())
+    }
+
+    /// Returns the same for a FROM clause that it is a part of.
+    fn ids_in(&self, from: &str) -> String {
         let (alias, id) = (names::quote(&self.alias), &self.table.shape.rowid_alias);
-        format!("SELECT {alias}.{} FROM {}", names::quote(id), self.sql())
+        format!("SELECT {alias}.{} FROM {from}", names::quote(id))
     }
 }
 
@@ -224,7 +233,8 @@ impl Planner<'_> {
                 if let Some(source) = self.written(tbl_name)? {
                     self.target = Some(fold(&source.table.name));
                     let keys = self.seek(&source, &conditions, Place::Alone);
-                    self.search(&source, &conditions, keys);
+                    self.note_keys(&source.table, keys);
+                    self.search(&source, None, &conditions, keys);
                 }
                 self.subqueries(&conditions)
             }
@@ -244,6 +254,7 @@ impl Planner<'_> {
                     Some(UpsertDo::Set { .. } | UpsertDo::Nothing) => OnDuplicate::Updates,
                     None => on_duplicate(*or_conflict),
                 };
+                self.naming.keyed = Some(table.name.clone());
                 let columns: Vec<String> = match columns.is_empty() {
                     true => table.shape.columns.iter().map(|name| fold(name)).collect(),
                     false => columns.iter().map(|name| fold(name.as_str())).collect(),
@@ -283,7 +294,15 @@ impl Planner<'_> {
         };
         let keys = self.seek(&source, found, place);
         if update.from.is_none() {
-            self.search(&source, found, keys);
+            self.note_keys(&source.table, keys);
+            self.search(&source, None, found, keys);
+        } else {
+            self.search(
+                &source,
+                Some(&format!("{}{from}", source.sql())),
+                found,
+                None,
+            );
         }
         if keys.is_none() && finds_more {
             let with = with.map_or_else(String::new, ToString::to_string);
@@ -317,7 +336,7 @@ impl Planner<'_> {
         self.offer(table, &columns, (with, &rows), Some(&is_set))?;
         if let Some(from) = &update.from {
             self.naming.may_join = true;
-            self.from(from, &all, false)?;
+            self.from(from, found, Some(&source))?;
         }
         self.subqueries(&all)
     }
@@ -421,17 +440,21 @@ impl Planner<'_> {
                 ..
             } = core
             {
-                self.from(from, &conjuncts(where_clause.as_deref()), true)?;
+                self.from(from, &conjuncts(where_clause.as_deref()), None)?;
             }
         }
         self.limit = outer;
         Ok(())
     }
 
-    /// `is_whole` is false for the FROM of an UPDATE, which is joined with its target.
-    fn from(&mut self, from: &FromClause, conditions: &[&Expr], is_whole: bool) -> Result<()> {
+    /// The FROM of an UPDATE is joined with its `target`.
+    fn from(&mut self, from: &FromClause, filter: &[&Expr], target: Option<&Source>) -> Result<()> {
+        let join = match target {
+            Some(target) => Some(format!("{}, {from}", target.sql())),
+            None => (!from.joins.is_empty()).then(|| from.to_string()),
+        };
         self.naming.may_join |= self.target.is_some() && !from.joins.is_empty();
-        let mut conditions = conditions.to_vec();
+        let mut conditions = filter.to_vec();
         for join in &from.joins {
             if let Some(JoinConstraint::On(on)) = &join.constraint {
                 conditions.extend(operands(on, Operator::And));
@@ -449,10 +472,9 @@ impl Planner<'_> {
                     let alias = alias.as_ref().map_or(&name.name, |alias| alias.name());
                     if let Some(source) = self.source(name, alias.as_str())? {
                         let keys = self.seek(&source, &conditions, place);
-                        if is_whole && from.joins.is_empty() {
-                            self.naming.only_keys = keys;
-                            self.search(&source, &conditions, keys);
-                        }
+                        let keys = keys.filter(|_| join.is_none());
+                        self.note_keys(&source.table, keys);
+                        self.search(&source, join.as_deref(), filter, keys);
                     }
                 }
                 SelectTable::Select { select, .. } if self.is_write => self.select(select)?,
@@ -471,22 +493,39 @@ impl Planner<'_> {
         Ok(())
     }
 
-    /// Notes the search of a table that is joined with no other. It names so many `keys`, if it names any.
-    fn search(&mut self, source: &Source, conditions: &[&Expr], keys: Option<u64>) {
+    /// Notes how many `keys` the statement names of its only table.
+    fn note_keys(&mut self, table: &Table, keys: Option<u64>) {
+        // A write searches a table that refers to itself for the children of its rows.
+        let facts = self.facts.of_gate().table(&table.name);
+        let mut foreign = facts.into_iter().flat_map(|facts| &facts.foreign_keys);
+        let searches = self.is_write && foreign.any(|key| names::same(&key.parent, &table.name));
+        self.naming.only_keys = keys;
+        self.naming.keyed = (keys.is_some() && !searches).then(|| table.name.clone());
+    }
+
+    /// Notes the search of a table, alone or in the text of a `join`. It names so many `keys`, if it names any.
+    fn search(
+        &mut self,
+        source: &Source,
+        join: Option<&str>,
+        conditions: &[&Expr],
+        keys: Option<u64>,
+    ) {
         let (table, condition) = (&source.table, all_of(conditions));
-        if selects_in(&condition) > 0 {
+        let select = join.map_or_else(|| source.ids(), |join| source.ids_in(join));
+        let rows = format!("{select} WHERE {condition}");
+        if selects_in(&rows) > 1 {
             return;
         }
         let is_source = self.is_write && self.target.as_deref() != Some(&table.name);
         if is_source && keys.is_none() && self.limit.is_none() {
-            let rows = format!("{} WHERE {condition}", source.ids());
-            let probe = (!conditions.is_empty()).then(|| self.probe(&rows));
+            let probe = (join.is_some() || !conditions.is_empty()).then(|| self.probe(&rows));
             self.naming.scanned.push((table.name.clone(), probe));
         }
         let (alias, id) = (names::quote(&source.alias), &table.shape.rowid_alias);
-        let (id, first) = (names::quote(id), parameters_of(&condition) + 1);
+        let (id, first) = (names::quote(id), parameters_of(&rows) + 1);
         let ids = format!("{alias}.{id} BETWEEN ?{first} AND ?{}", first + 1);
-        let test = format!("{} WHERE {ids} AND {condition}", source.ids());
+        let test = format!("{select} WHERE {ids} AND {condition}");
         self.naming.searches.push(Arc::new(Search {
             table: table.name.clone(),
             test: self.probe(&test),

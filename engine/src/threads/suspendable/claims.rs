@@ -28,6 +28,7 @@ impl Suspendable<'_> {
     pub(super) fn acquire(&mut self, claims: &[Claim]) -> Result<(), Stop> {
         let (locks, owner) = (&self.shared.locks, self.holder.owner);
         if self.journal.pin.is_none() {
+            self.require_unchanged_claims(claims)?;
             return (locks.acquire(self.holder, claims, YieldsTo::All)).map_err(Stop::Blocked);
         }
         if self.is_impatient {

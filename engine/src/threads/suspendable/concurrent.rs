@@ -24,35 +24,6 @@ use crate::threads::statement::Reply;
 use crate::threads::step::Request;
 
 impl Suspendable<'_> {
-    /// The part of the journal that is enough for this statement. `None` for all of it, which is also replayed where
-    /// the transaction is alone and may keep the write lock afterwards.
-    pub(super) fn entries_for(&mut self, request: &Request) -> Option<Vec<bool>> {
-        let journal = &self.journal;
-        if !journal.is_suspended
-            || !journal.isolation.reads_committed()
-            || journal.entries.is_empty()
-            || !(self.shared.writes.len() > 0 || self.is_contended())
-        {
-            return None;
-        }
-        // Its errors are for the run to report.
-        let facts = self.transaction.facts().ok()?;
-        let known = facts
-            .inspect_with(
-                &request.sql,
-                &request.options.plan,
-                &self.shared.options.limits,
-            )
-            .ok()?;
-        let access = match &known.kind {
-            Kind::Write(_) => self.write_access(&known).ok()?.0,
-            Kind::Read => self.access(&known, &known.sql).ok()?,
-            Kind::Savepoint(_) | Kind::Release(_) | Kind::RollbackTo(_) => Arc::default(),
-            _ => return None,
-        };
-        self.journal.entries_for(&access)
-    }
-
     pub(super) fn run_concurrent(
         &mut self,
         request: &mut Request,
@@ -81,12 +52,18 @@ impl Suspendable<'_> {
 
     fn lock_and_run(&mut self, request: &mut Request, time_left: Duration) -> Result<Reply, Stop> {
         let locking = request.options.locks;
-        if request.options.repeatable.is_some()
-            && (locking.is_some() || !self.journal.isolation.reads_committed())
-        {
+        let is_checked = locking.is_some() || !self.journal.isolation.reads_committed();
+        let is_repeatable = request.options.repeatable.is_some();
+        if self.base.is_some() && (is_checked || !is_repeatable) {
+            let known = self.transaction.known(request)?;
+            if known.kind == Kind::Read {
+                let access = self.access(&known, &known.sql)?;
+                self.require_newest(request, &known, &access, time_left)?;
+            }
+        }
+        if is_repeatable && is_checked {
             self.hold_moment(request, time_left)?;
         }
-        self.journal.is_unchecked |= self.is_partial && locking.is_some();
         if let Some(locking) = locking
             && let Some(read) = self.row_read(request, locking)?
         {
@@ -104,7 +81,7 @@ impl Suspendable<'_> {
             }
             (Kind::Read, None) if self.journal.isolation.reads_committed() => {
                 return match request.options.repeatable {
-                    Some(_) => self.read_repeatably(request, time_left),
+                    Some(_) => self.read_repeatably(request, &known, time_left),
                     None => Ok(self.transaction.run(request, time_left)?),
                 };
             }
@@ -135,6 +112,7 @@ impl Suspendable<'_> {
         let (access, insert) = self.write_access(known)?;
         self.journal.reads.note_write(&access);
         request.reserves_ids = insert.is_some();
+        let lacks_commits = self.require_newest(request, known, &access, time_left)?;
         let (table, chosen) = (
             insert.map(|insert| insert.table),
             access.chosen_ids(request.reserves_ids),
@@ -156,11 +134,21 @@ impl Suspendable<'_> {
             self.acquire(&Vec::from_iter(chosen.iter().map(ids::to_choose)))?;
         }
         let first_id = match &table {
-            Some(table) => ids::first(&self.shared.locks, self.transaction.parts().0, table)?,
+            Some(table) => ids::first(&self.shared.locks, self.transaction.parts().0, table)?
+                .map(|first| self.above_newer_rows(&table.name, first))
+                .transpose()?,
             None => None,
         };
         let mark = self.mark_if_pinned()?;
         let mut ran = self.execute(request, Recording::with_ids_from(first_id), time_left);
+        // A write may have failed or been ignored for a row that is gone.
+        let has_done_nothing = match &ran.outcome {
+            Ok(reply) => reply.result.changes == 0 && request.reserves_ids,
+            Err(error) => is_repeatable(error),
+        };
+        if lacks_commits && has_done_nothing {
+            return Err(Stop::Behind);
+        }
         if let (Some(mark), Kind::Write(_)) = (mark, &known.kind) {
             self.end_holders_since(mark)?;
         }
@@ -282,6 +270,10 @@ impl Suspendable<'_> {
         access: Arc<Access>,
         reserved: Option<&Table>,
     ) -> Result<Option<(Written, u128)>, Stop> {
+        if self.base.is_some() {
+            self.journal.has_outgrown_copy = true;
+            return Err(Stop::Unfit);
+        }
         let mut claims = access.claims(Mode::IntentShared, Mode::Exclusive);
         self.acquire(&claims)?;
         let may_yield = self.journal.isolation.locks_named_rows()
@@ -320,8 +312,8 @@ impl Suspendable<'_> {
         mut claims: Vec<Claim>,
         pin: Option<Pin>,
     ) -> Result<(), Stop> {
-        if pin.is_some() && self.is_partial {
-            return Err(Stop::NeedsAll);
+        if pin.is_some() && self.base.is_some() {
+            return Err(Stop::Unfit);
         }
         if pin.is_some() {
             claims.insert(0, TURN);

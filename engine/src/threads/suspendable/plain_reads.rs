@@ -1,6 +1,5 @@
 //! The plain reads of a concurrent MySQL transaction at REPEATABLE READ. See `snapshot_reads` for the rule.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use tidegate_sql::ErrorCode;
@@ -37,6 +36,7 @@ impl Suspendable<'_> {
         let access = known.and_then(|known| self.access(&known, &known.sql));
         let journal = &mut *self.journal;
         journal.reads.begin_at(position);
+        journal.reads.keep_pages(self.shared);
         let (Ok(access), Some(digest)) = (access, digest) else {
             return journal.reads.note_unknown_reads();
         };
@@ -51,39 +51,69 @@ impl Suspendable<'_> {
         journal.reads.remember(read, &mut journal.charge);
     }
 
-    /// Before a read: makes sure that it will show the moment, and returns its reach.
+    /// Before a read that is in the journal: makes sure that it will show the moment.
     pub(super) fn hold_moment(
         &mut self,
         request: &Request,
         time_left: Duration,
-    ) -> Result<Arc<Access>, Stop> {
-        let known = &self.transaction.known(request)?;
-        let access = self.access(known, &known.sql)?;
-        let newest = self.transaction.head_before().ok_or(Error::Closed)?;
-        if let Some(bounds) = self.journal.reads.stretch_to(newest) {
+    ) -> Result<(), Stop> {
+        let known = self.transaction.known(request)?;
+        let access = self.access(&known, &known.sql)?;
+        match self.shows_moment(request, (&known, &access), time_left)? {
+            true => Ok(()),
+            false => self.move_moment(request, time_left),
+        }
+    }
+
+    /// Returns whether a read in the open transaction of the engine gives the rows of the moment.
+    fn shows_moment(
+        &mut self,
+        request: &Request,
+        (known, access): (&Known, &Access),
+        time_left: Duration,
+    ) -> Result<bool, Stop> {
+        let seen = self.transaction.head_before().ok_or(Error::Closed)?;
+        if self.base.is_some() && self.journal.reads.is_after(seen) {
+            // What has not changed from the copy's base until now was the same at the moment in between.
+            self.require_newest(request, known, access, time_left)?;
+            let newest = self.changes().and_then(|it| it.1.settled_head());
+            self.journal.reads.begin_at(newest.ok_or(Stop::Unfit)?);
+            self.journal.reads.keep_pages(self.shared);
+            if !self.journal.reads.is_after(newest.unwrap_or(seen)) {
+                return Ok(true);
+            }
+        }
+        if let Some(bounds) = self.journal.reads.stretch_to(seen) {
             let records = self.transaction.parts().0.query_all(CHANGED_SQL, &bounds)?;
-            self.journal.reads.note_stretch(newest, &records);
+            self.journal.reads.note_stretch(seen, &records);
         }
-        if self.journal.reads.is_outdated_for(&access)
-            && !self.names_settled_rows(request, known, newest, time_left)?
-        {
-            (self.move_moment(request, newest, time_left)).map_err(with_advice)?;
-        }
-        Ok(access)
+        self.journal.reads.keep_pages(self.shared);
+        Ok(!self.journal.reads.is_outdated_for(access)
+            || self.names_settled_rows(request, known, seen, time_left)?)
     }
 
     /// Runs a read that neither a lock nor a replay keeps true, and remembers it.
     pub(super) fn read_repeatably(
         &mut self,
         request: &mut Request,
+        known: &Known,
         time_left: Duration,
     ) -> Result<Reply, Stop> {
-        let access = self.hold_moment(request, time_left)?;
-        let ran = self.execute(request, Recording::default(), time_left);
-        let (reply, journal) = (ran.outcome?, &mut *self.journal);
+        let (access, mut recording) = (self.access(known, &known.sql)?, Recording::default());
+        let mut outcome = None;
+        if !self.shows_moment(request, (known, &access), time_left)? {
+            outcome =
+                self.read_first_snapshot(request, (known, &access), &mut recording, time_left);
+            if outcome.is_none() {
+                self.move_moment(request, time_left)?;
+            }
+        }
+        let outcome =
+            outcome.unwrap_or_else(|| recording.play(|| self.transaction.run(request, time_left)));
+        let (reply, journal) = (outcome?, &mut *self.journal);
         let read = Read {
             request: request.take(),
-            recording: ran.recording,
+            recording,
             access,
             digest: reply.result.digest(),
             place: journal.entries.len(),
@@ -129,17 +159,19 @@ impl Suspendable<'_> {
         Ok(true)
     }
 
-    /// Moves the moment to the newest commit, or ends the transaction if an earlier read would differ there.
-    fn move_moment(
-        &mut self,
-        request: &Request,
-        newest: Seq,
-        time_left: Duration,
-    ) -> Result<(), Stop> {
+    /// Moves the moment to the commit that the engine sees, or ends the transaction if an earlier read would differ there.
+    fn move_moment(&mut self, request: &Request, time_left: Duration) -> Result<(), Stop> {
+        let seen = self.transaction.head_before().ok_or(Error::Closed)?;
+        (self.check_earlier_reads(request, time_left)).map_err(with_advice)?;
+        self.journal.reads.move_to(seen);
+        self.journal.reads.keep_pages(self.shared);
+        Ok(())
+    }
+
+    fn check_earlier_reads(&mut self, request: &Request, time_left: Duration) -> Result<(), Stop> {
         let replay = Replay {
             cancel: &request.cancel,
             time_left,
-            chosen: None,
             from: None,
             checks_reads: true,
         };
@@ -154,11 +186,10 @@ impl Suspendable<'_> {
                 _ => return Err(self.conflict().into()),
             }
         } else if reads.needs_check() {
-            // The writer serves nobody else in between, so the replay begins at the same commit.
+            // Nobody commits in between, and a copy keeps its base, so the replay begins at the same commit.
             self.set_aside();
             self.resume(replay, &request.cancel, false)?;
         }
-        self.journal.reads.move_to(newest);
         Ok(())
     }
 }

@@ -160,6 +160,13 @@ impl Transaction {
             true => Some(self.snapshot_position(session).await),
             false => None,
         };
+        let mut options = StatementOptions::default();
+        if let Some(position) = position.filter(|it| *it > 0) {
+            // A checkpoint may be waiting for the snapshot to end. Another primary learns of it with the BEGIN.
+            (self.rows.iter_mut()).for_each(|rows| rows.keep_snapshot(position));
+            let digest = None;
+            options.repeatable = Some(Repeatable::Earlier { position, digest });
+        }
         let mut begun = match stays {
             true if self.has_engine_transaction() => Ok(()),
             true => Err(changed()),
@@ -173,7 +180,10 @@ impl Transaction {
                 );
                 match reading.isolation {
                     Isolation::Serial => self.take_turn(session, sql).await,
-                    _ => self.run_with(session, sql, &params.positional).await,
+                    _ => {
+                        self.run_as(session, sql, &options, &params.positional)
+                            .await
+                    }
                 }
             }
         };
