@@ -32,7 +32,7 @@ pub(super) fn write(out: &mut Out<'_>, stats: &TransactionStats) -> Result<(), s
     let events = stats.events.iter();
     out.counters(
         "transaction_events",
-        "Suspensions, resumptions, shared commits, conflicts, deadlocks, lock waits, lock timeouts and statements on loan",
+        "Suspensions, resumptions, shared commits, conflicts, deadlocks, lock waits, lock timeouts, statements on loan and uses of private copies",
         events.map(|(event, count)| (vec![("event", *event)], *count)),
     )?;
     let pinned = stats.pinned.iter();

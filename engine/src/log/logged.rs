@@ -54,6 +54,8 @@ pub struct Ledger {
     changed: u64,
     quiet: bool,
     has_reindexed: bool,
+    /// A statement has set a sequence or a number in the header, which the log does not show.
+    pub(crate) has_unlogged: bool,
 }
 
 /// A transaction that may now be committed.
@@ -109,6 +111,7 @@ impl Ledger {
             changed: 0,
             quiet: false,
             has_reindexed: false,
+            has_unlogged: false,
         })
     }
 

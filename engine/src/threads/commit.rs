@@ -85,7 +85,7 @@ pub(crate) fn commit(
         return Err(CommitFailure::NotTried(Error::Fenced(why.to_owned())));
     }
     let began = (sealed.before, ledger.begun());
-    let changed = match shared.copies.are_open() {
+    let changed = match shared.copies.are_open() && !ledger.has_unlogged {
         true => Changed::of(sealed, connection, &shared.facts.get()),
         false => Ok(None),
     };

@@ -11,6 +11,7 @@ use crate::error::Result;
 use crate::names;
 use crate::threads::access::Table;
 use crate::threads::facts::Facts;
+use crate::threads::private::own_rows::values_of;
 use crate::threads::touched::Touched;
 use crate::value::Value;
 
@@ -39,13 +40,7 @@ impl Images {
             if bytes > BYTES_MAX {
                 return Ok(());
             }
-            let sql = format!(
-                "SELECT {} FROM {} WHERE {} = ?",
-                table.shape.column_list(),
-                table.shape.quoted_name(),
-                names::quote(&table.shape.rowid_alias)
-            );
-            let values = connection.query_all(&sql, &[id.into()])?.pop();
+            let values = values_of(connection, table, id)?;
             bytes += values
                 .iter()
                 .flatten()

@@ -284,7 +284,9 @@ impl Probe {
             cancel: cancel.clone(),
         };
         let ran = statement::run(connection, &statement, limits);
-        let has_ended = connection.is_broken() || connection.is_autocommit();
+        let has_ended = connection.is_broken()
+            || connection.is_autocommit()
+            || connection.copy_failure().is_some();
         match ran {
             Ok(result) => Ok(result.rows),
             Err(error) if has_ended || error.code() == ErrorCode::Interrupt => Err(error),

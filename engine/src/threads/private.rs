@@ -6,10 +6,12 @@
 //! the journal is replayed on a new base.
 //!
 //! `moments` supplies the pages of a base, `changes` knows what was committed since, and `pool` owns the copies.
-//! `stage` keeps their statements apart from the writer's, and `running` runs one.
+//! `stage` keeps their statements apart from the writer's, and `running` runs one. `own_rows` fills a copy that
+//! shows a first snapshot.
 
 pub(crate) mod changes;
 pub(crate) mod moments;
+pub(crate) mod own_rows;
 pub(crate) mod pool;
 pub(crate) mod running;
 pub(crate) mod stage;

@@ -72,6 +72,10 @@ fn run_and_note(
     limits: RunLimits,
 ) -> Result<Reply> {
     connection.rows_copied = 0;
+    ledger.has_unlogged |= match &statement.inspected.kind {
+        Kind::Write(info) => !names::is_user(&info.table),
+        kind => matches!(kind, Kind::HeaderPragma { .. }),
+    };
     let (mut result, values) = match statement.inspected.kind {
         Kind::Ddl(_) => {
             statement.check_parameters()?;

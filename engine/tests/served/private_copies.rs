@@ -177,6 +177,16 @@ async fn a_statement_on_a_copy_sees_each_commit_that_concerns_it() {
             "SELECT more FROM t WHERE id = 1",
             Ok(8),
         ),
+        (
+            "BEGIN; PRAGMA user_version = 4; INSERT INTO tree VALUES (2, 1); COMMIT",
+            "PRAGMA user_version",
+            Ok(4),
+        ),
+        (
+            "DELETE FROM tree WHERE id = 1",
+            "INSERT INTO tree VALUES (2, 1)",
+            Err(ErrorCode::ForeignKey),
+        ),
         ("CREATE TABLE new(a)", "INSERT INTO new VALUES (1)", Ok(1)),
     ];
     for isolation in [
@@ -192,7 +202,7 @@ async fn a_statement_on_a_copy_sees_each_commit_that_concerns_it() {
             if !commit.starts_with("ALTER") && commit != "DELETE FROM t" {
                 ok(&mut session, "UPDATE t SET n = 0 WHERE id = 3").await;
             }
-            passes(&node, commit).await;
+            node.session().execute_script(commit).await.unwrap();
             let outcome = run(&mut session, statement).await;
             let value = |it: ResultSet| integers(&it).first().copied().unwrap_or(it.changes as i64);
             let found = outcome.map(value).map_err(|error| error.code());
@@ -246,6 +256,57 @@ async fn a_first_snapshot_that_cannot_hold_an_own_row_is_a_conflict() {
     );
 }
 
+#[tokio::test]
+async fn an_own_row_stands_for_the_row_of_the_snapshot_that_has_its_key() {
+    // Each case has a key, the commit of another, an own write, and the rows that are read then.
+    let cases = [
+        (
+            "PRIMARY KEY",
+            "DELETE FROM k WHERE id = 3",
+            "INSERT INTO k VALUES (9)",
+            &[1, 2, 3, 9][..],
+        ),
+        (
+            "",
+            "DELETE FROM k WHERE id = 3",
+            "INSERT INTO k VALUES (9)",
+            &[1, 2, 3, 9],
+        ),
+        (
+            "PRIMARY KEY",
+            "REPLACE INTO k VALUES (1)",
+            "DELETE FROM k WHERE id = 1",
+            &[2, 3],
+        ),
+        (
+            "PRIMARY KEY",
+            "UPDATE k SET id = 7 WHERE id = 1",
+            "UPDATE k SET id = 8 WHERE id = 7",
+            &[1, 2, 3, 8],
+        ),
+        (
+            "PRIMARY KEY",
+            "DELETE FROM k WHERE id = 1",
+            "UPDATE k SET id = 1 WHERE id = 2",
+            &[1, 3],
+        ),
+    ];
+    for (key, commit, write, expected) in cases {
+        let node = node().await;
+        let schema = format!("CREATE TABLE k(id INT {key}); INSERT INTO k VALUES (1), (2), (3)");
+        node.session().execute_script(&schema).await.unwrap();
+        let read = repeatable("SELECT id FROM k ORDER BY id");
+        let mut session = concurrent(&node, &read).await;
+        passes(&node, commit).await;
+        ok(&mut session, write).await;
+        assert_eq!(
+            integers(&ok(&mut session, &read).await),
+            expected,
+            "{commit}; {write}"
+        );
+    }
+}
+
 type Rows = BTreeMap<i64, i64>;
 
 /// What InnoDB keeps of a transaction.
@@ -274,8 +335,13 @@ impl Model {
 async fn repeatable_reads_and_writes_by_key_agree_with_a_model_of_versions() {
     for seed in seeds(0, sized(1, 4, 60)) {
         let node = node_with(|options| options.wal_checkpoint_bytes = 24 << 10).await;
-        let rows = "DELETE FROM t; INSERT INTO t SELECT value, 0, value || hex(zeroblob(400)) FROM generate_series(1, 40)";
-        node.session().execute_script(rows).await.unwrap();
+        // In every other seed the key is not the row id, and the ids of deleted rows are given again.
+        let key = ["INT", "INTEGER"][seed as usize % 2];
+        let rows = format!(
+            "DROP TABLE t; CREATE TABLE t(id {key} PRIMARY KEY, n, pad); \
+             INSERT INTO t SELECT value, 0, zeroblob(800) FROM generate_series(1, 40)"
+        );
+        node.session().execute_script(&rows).await.unwrap();
         let mut committed = Rows::from_iter((1..=40).map(|id| (id, 0)));
         let mut choices = Choices(seed);
         let mut sessions = Vec::from_iter((0..5).map(|_| (node.session(), None::<Model>)));
@@ -341,6 +407,7 @@ async fn repeatable_reads_and_writes_by_key_agree_with_a_model_of_versions() {
                         seen.retain(|it, _| *it == id);
                         sql += &format!(" WHERE id = {id}");
                     }
+                    sql += " ORDER BY id";
                     let expected = Vec::from_iter(seen.into_iter().flat_map(<[i64; 2]>::from));
                     assert_eq!(
                         integers(&ok(session, &repeatable(&sql)).await),

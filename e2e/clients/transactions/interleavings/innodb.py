@@ -1,8 +1,8 @@
 """Follows a history of concurrent MySQL transactions on MariaDB, statement by statement in the order of the answers.
 
 MariaDB runs at READ COMMITTED, where it has next to no gap locks and reads the latest commit. The plain reads before a
-transaction's first write or lock are compared with the moment of its snapshot instead, and at REPEATABLE READ one
-committed state must fit all its plain reads. No statement waits there: one
+transaction's first write or lock are compared with the moment of its snapshot instead, and later ones at REPEATABLE READ with
+that snapshot and its own rows (`first_snapshot`). No statement waits there: one
 that would have to fails at once. The node, which answered at this point, has then passed a lock. That is a failure if
 the statement names a row that another transaction has changed, named or locked. Any other lock of InnoDB, such as on a
 gap or on a row that a scan has only looked at, ends the comparison without a verdict.
@@ -16,6 +16,7 @@ from harness.sessions import LOCK_WAIT_TIMEOUT, Rows
 
 from .connections import Connection
 from .databases import Database, final_rows
+from .first_snapshot import FirstSnapshot
 from .grammar import CONSISTENT_SNAPSHOT, READ_COMMITTED, SERIALIZABLE
 from .history import Answer, Event, Failure, History, Transaction
 from .script import Key, Role
@@ -45,6 +46,9 @@ class Follower:
         self.moments: dict[Transaction, list[dict[Event, Answer]]] = {}
         # Each read has shown these rows of others, and perhaps nothing else.
         self.seen: dict[Transaction, list[tuple[Event, Rows, bool]]] = {}
+        self.first: dict[Transaction, FirstSnapshot] = {}
+        # The node has answered one of their reads with the newest commit, so their moment has moved.
+        self.moved: set[Transaction] = set()
         self.round = 0
 
     def follow(self, events: list[Event]) -> Failure | None:
@@ -74,6 +78,8 @@ class Follower:
             answers = self.read(event, transaction) if role is Role.READ else [session.ask(event.mirror)]
             if answers[0].error == LOCK_WAIT_TIMEOUT:
                 return self.passed_lock(event, transaction)
+            if role is Role.WRITE and transaction.begin in ("BEGIN", CONSISTENT_SNAPSHOT):
+                self.first_of(transaction).note_write(event, session)
             if not any(event.agrees_with(answer) for answer in answers):
                 detail = f"{event} gives {event.answer}, on MariaDB {answers[0]}"
                 return Failure(f"another answer than on MariaDB ({event.statement.feature})", detail)
@@ -86,6 +92,12 @@ class Follower:
 
     def take_snapshot(self, transaction: Transaction) -> None:
         self.snapshots |= self.plain_reads(transaction)
+        self.first_of(transaction).take()
+
+    def first_of(self, transaction: Transaction) -> FirstSnapshot:
+        if transaction not in self.first:
+            self.first[transaction] = FirstSnapshot(transaction, self.outside)
+        return self.first[transaction]
 
     def has_one_moment(self, event: Event, transaction: Transaction) -> bool:
         """Notes what a read has shown of the rows of others, and returns whether one state fits all such notes."""
@@ -119,10 +131,32 @@ class Follower:
         if not attempts:
             # Outside the transaction, it takes no metadata lock.
             return [self.outside.ask(event.mirror)]
-        answers = [session.ask(event.mirror)]
+        newest = session.ask(event.mirror)
+        if not has_snapshot:
+            return [newest]
+        first = self.first_of(transaction)
+        first.take()
+        answers = first.answers(event, session)
+        if answers and transaction not in self.moved and not self.may_lose_snapshot(transaction):
+            return answers
+        if not any(event.agrees_with(answer) for answer in answers):
+            self.moved.add(transaction)
         if event in self.snapshots and not any(one.answer.changed for one in transaction.in_effect(event.answered)):
             answers.append(self.snapshots[event])
-        return answers
+        return [newest, *answers]
+
+    def may_lose_snapshot(self, transaction: Transaction) -> bool:
+        """Returns whether the manual lets its moment move. `has_one_moment` then still applies."""
+        return (
+            self.history.script.pauses
+            or self.first_of(transaction).has_collided
+            or any(
+                (one.statement.role is Role.SCHEMA or one.statement.feature == "large") and one.sent <= self.round
+                for other in self.transactions.values()
+                if other.ended >= transaction.events[0].sent
+                for one in other.events
+            )
+        )
 
     def passed_lock(self, event: Event, transaction: Transaction) -> Failure:
         others = [one for one in self.open if one is not transaction]

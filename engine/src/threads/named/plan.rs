@@ -254,7 +254,7 @@ impl Planner<'_> {
                     Some(UpsertDo::Set { .. } | UpsertDo::Nothing) => OnDuplicate::Updates,
                     None => on_duplicate(*or_conflict),
                 };
-                self.naming.keyed = Some(table.name.clone());
+                self.naming.keyed = self.if_keyed(&table);
                 let columns: Vec<String> = match columns.is_empty() {
                     true => table.shape.columns.iter().map(|name| fold(name)).collect(),
                     false => columns.iter().map(|name| fold(name.as_str())).collect(),
@@ -495,12 +495,26 @@ impl Planner<'_> {
 
     /// Notes how many `keys` the statement names of its only table.
     fn note_keys(&mut self, table: &Table, keys: Option<u64>) {
-        // A write searches a table that refers to itself for the children of its rows.
-        let facts = self.facts.of_gate().table(&table.name);
-        let mut foreign = facts.into_iter().flat_map(|facts| &facts.foreign_keys);
-        let searches = self.is_write && foreign.any(|key| names::same(&key.parent, &table.name));
         self.naming.only_keys = keys;
-        self.naming.keyed = (keys.is_some() && !searches).then(|| table.name.clone());
+        self.naming.keyed = keys.and_then(|_| self.if_keyed(table));
+    }
+
+    /// A write to a table on a cycle of foreign keys may search that table, or its parents, for children.
+    fn if_keyed(&self, table: &Table) -> Option<Name> {
+        let (mut reached, mut at) = (vec![table.name.to_string()], 0);
+        while let Some(name) = reached.get(at).filter(|_| self.is_write) {
+            let facts = self.facts.of_gate().table(name);
+            for key in facts.into_iter().flat_map(|facts| &facts.foreign_keys) {
+                let parent = fold(&key.parent);
+                match reached.iter().position(|it| *it == parent) {
+                    Some(0) => return None,
+                    Some(_) => {}
+                    None => reached.push(parent),
+                }
+            }
+            at += 1;
+        }
+        Some(table.name.clone())
     }
 
     /// Notes the search of a table, alone or in the text of a `join`. It names so many `keys`, if it names any.

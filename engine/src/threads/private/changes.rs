@@ -4,7 +4,6 @@
 
 use parking_lot::{Mutex, MutexGuard};
 use rustc_hash::FxHashMap;
-use tidegate_sql::builtins::DEFINITIONS_TABLE;
 
 use crate::adapter::{Connection, Watermark};
 use crate::change::Seq;
@@ -68,8 +67,7 @@ impl Changed {
             tables.extend(search.map(|(table, _)| (fold(&table.name).into(), 0)));
             tables.push((name.clone(), *highest));
         }
-        // MySQL's ALTER TABLE may set a sequence, which the log does not show.
-        if rows.has_other_changes || tables.iter().any(|it| *it.0 == *DEFINITIONS_TABLE) {
+        if rows.has_other_changes {
             return Ok(None);
         }
         let claims = rows.write_claims(connection, facts)?;

@@ -10,10 +10,10 @@ use parking_lot::Mutex;
 
 use super::changes::Base;
 use super::moments::Moment;
+use super::own_rows::OwnRows;
 use crate::adapter::copy::Pages;
 use crate::adapter::{Connection, Unpooled};
 use crate::budget::{Account, COPIES};
-use crate::change::Seq;
 use crate::error::{Error, Result};
 use crate::memory::{self, pressure};
 use crate::threads::shared::Shared;
@@ -69,8 +69,8 @@ pub(crate) struct Private {
 /// What belongs to a copy beside its connection.
 pub(crate) struct Copy {
     pub(crate) base: Base,
-    /// A first snapshot has the transaction's rows of this run of its journal, up to this place in its change log.
-    pub(crate) filled: Option<(u64, Seq)>,
+    /// It is set while a first snapshot is ready to be read.
+    pub(crate) own_rows: Option<OwnRows>,
     purpose: Purpose,
     schema_version: i64,
     source: Arc<Source>,
@@ -170,7 +170,7 @@ impl Copies {
         shared.locks.count("copy_opened");
         let copy = Copy {
             base: Base::default(),
-            filled: None,
+            own_rows: None,
             purpose,
             schema_version: connection.last_schema_version(),
             source,
@@ -200,8 +200,12 @@ impl Copies {
             .into_iter()
             .chain(with_snapshot.then_some(Purpose::Snapshot))
         {
-            if let Some(Private { transaction, copy }) = state.held.remove(&(id, purpose)) {
-                *copy.source.moment.lock() = None;
+            if let Some(Private {
+                transaction,
+                mut copy,
+            }) = state.held.remove(&(id, purpose))
+            {
+                (*copy.source.moment.lock(), copy.own_rows) = (None, None);
                 state.free.push((transaction.into_connection(), copy));
             }
         }
@@ -239,12 +243,8 @@ impl Copies {
         Ok((base, shared.moments.at(position, watermark)))
     }
 
-    /// Makes sure that copies can read their pages.
-    pub(crate) fn open_real(&self, shared: &Shared) -> Result<()> {
-        self.with_real(shared, |_| Ok(()))
-    }
-
-    fn with_real<T>(
+    /// Lends the connection through which copies read their pages, and opens it if necessary.
+    pub(crate) fn with_real<T>(
         &self,
         shared: &Shared,
         work: impl FnOnce(&mut Connection) -> Result<T>,
@@ -270,9 +270,8 @@ impl Copies {
 }
 
 impl Private {
-    fn new(shared: &Arc<Shared>, id: u64, connection: Connection, mut copy: Copy) -> Self {
+    fn new(shared: &Arc<Shared>, id: u64, connection: Connection, copy: Copy) -> Self {
         let foreign_keys = copy.purpose == Purpose::Writes { foreign_keys: true };
-        copy.filled = None;
         Self {
             transaction: Transaction::new(shared, connection, id, foreign_keys).detach(),
             copy,

@@ -40,7 +40,10 @@ pub(crate) fn on_session(shared: &Arc<Shared>, start: Box<Start>) -> Option<Box<
     let Some((known, request)) = statement_for_copy(shared, &start, Place::Session) else {
         return Some(start);
     };
-    if !known.was_quick() || !may_run_here(&start.journal, request) {
+    if shared.options.reads_here == 0
+        || !known.was_quick()
+        || !may_run_here(&start.journal, request)
+    {
         return Some(start);
     }
     at_disk(shared.options.reads_here, || {

@@ -8,11 +8,11 @@ use std::time::Duration;
 use super::Suspendable;
 use crate::adapter::Connection;
 use crate::adapter::recording::Recording;
-use crate::error::{Error, Result};
+use crate::error::Result;
 use crate::statement_gate::search::WORDS_PREFIX;
 use crate::threads::access::Access;
-use crate::threads::images::Images;
 use crate::threads::known::Known;
+use crate::threads::private::own_rows::{OwnRows, values_of};
 use crate::threads::private::pool::{Private, Purpose};
 use crate::threads::statement::Reply;
 use crate::threads::step::Request;
@@ -37,7 +37,7 @@ impl Suspendable<'_> {
         let outcome = recording.play(|| self.transaction.read_on(connection, request, time_left));
         let has_failed = connection.copy_failure().is_some();
         if connection.is_autocommit() {
-            private.copy.filled = None;
+            private.copy.own_rows = None;
         }
         self.shared.copies.put_back(self.holder.id, private);
         self.shared.locks.count("read_of_first_snapshot");
@@ -48,52 +48,54 @@ impl Suspendable<'_> {
         let (copies, id) = (&self.shared.copies, self.holder.id);
         let moment = self.journal.reads.pages()?;
         let (run, before) = (self.journal.reads.run(), self.transaction.head_before()?);
-        let own = copies.take_own(id, Purpose::Snapshot);
-        let filled = own.as_ref().and_then(|it| it.copy.filled);
-        let (mut private, mut mark) = match (own, filled) {
-            (Some(own), Some((of_run, mark))) if of_run == run => (own, mark),
+        let mut own = copies.take_own(id, Purpose::Snapshot);
+        let own_rows = own.as_mut().and_then(|it| it.copy.own_rows.take());
+        let (mut private, mut own_rows) = match (own, own_rows) {
+            (Some(own), Some(own_rows)) if own_rows.run == run => (own, own_rows),
             (own, _) => {
-                copies.open_real(self.shared).ok()?;
+                copies.with_real(self.shared, |_| Ok(())).ok()?;
                 let kept = own.or_else(|| copies.take_free(self.shared, id, Purpose::Snapshot));
                 let kept = kept.and_then(|mut it| it.move_to(moment.clone()).then_some(it));
                 let open = || copies.open(self.shared, (id, Purpose::Snapshot), moment);
                 let mut private = kept.or_else(open)?;
                 let connection = private.transaction.connection();
                 connection.execute("BEGIN IMMEDIATE", &[]).ok()?;
-                (private, before)
+                (private, OwnRows::new(run, before))
             }
         };
-        let connection = private.transaction.connection();
-        let is_filled = self.fill(connection, &mut mark).is_ok_and(|it| it);
-        private.copy.filled = Some((run, mark));
-        if !is_filled {
+        let filled = self.fill(private.transaction.connection(), &mut own_rows);
+        if !filled.is_ok_and(|it| it) {
             // The same would happen at each further read.
             self.journal.reads.forget_pages();
+            return None;
         }
-        is_filled.then_some(private)
+        private.copy.own_rows = Some(own_rows);
+        Some(private)
     }
 
-    /// Copies the rows that were written behind a mark. Returns false if the schema has changed or they are too large.
+    /// Adds the rows that were written since the last read. Returns false if the schema has changed or they are too many.
     /// It fails where an own row has a unique value that another row had in the snapshot.
-    fn fill(&mut self, snapshot: &mut Connection, mark: &mut crate::change::Seq) -> Result<bool> {
-        let facts = self.transaction.facts()?;
+    fn fill(&mut self, snapshot: &mut Connection, own_rows: &mut OwnRows) -> Result<bool> {
+        let (facts, shared) = (self.transaction.facts()?, self.shared);
         let own = self.transaction.parts().0;
-        let rows = Touched::since(own, mark)?;
-        let Some(rows) = rows.filter(|it| !it.has_other_changes) else {
+        let touched = Touched::since(own, &mut own_rows.mark)?;
+        let Some(touched) = touched.filter(|it| !it.has_other_changes) else {
             return Ok(false);
         };
         if !facts.are_of(snapshot)? {
             return Ok(false);
         }
-        let Some(images) = Images::of(&rows, own, &facts)? else {
-            return Ok(false);
-        };
-        let tables = rows.rows().chunk_by(|a, b| a.0 == b.0).map(|it| &*it[0].0);
-        snapshot.without_triggers(tables, |snapshot| {
-            images.write(|sql, values| {
-                Ok::<_, Error>(snapshot.execute(&sql, &values)?.unsigned_abs())
-            })
+        let mut rows = Vec::new();
+        touched.for_each(own, &facts, |_, table, id| {
+            rows.push((table.clone(), id));
+            Ok(())
         })?;
-        Ok(true)
+        // The transaction has locked these rows, so their committed values stay.
+        let committed =
+            |table: &_, id| (shared.copies).with_real(shared, |real| values_of(real, table, id));
+        let tables = touched.rows().chunk_by(|a, b| a.0 == b.0);
+        snapshot.without_triggers(tables.map(|it| &*it[0].0), |snapshot| {
+            own_rows.put(&rows, (own, snapshot), committed)
+        })
     }
 }
