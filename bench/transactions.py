@@ -30,7 +30,7 @@ from harness.mysql import MySql, mariadb
 from harness.ports import HOST
 from harness.servers import CONCURRENT, PATIENT, Server, pair, single_node
 from harness.sessions import Session, SqlError
-from harness.usage import memory_mib, peak_mib
+from harness.usage import cpu_seconds, memory_mib, peak_mib
 
 Run = Callable[[str], list[tuple[int, ...]]]
 Transaction = Callable[[Run], None]
@@ -108,11 +108,11 @@ def targets(prepare: Callable[[Server], None], serial: bool = True) -> Iterator[
     with mariadb() as server:
         prepare(server)
         yield "MariaDB", server
-    for name, arguments in [("Serial", ())] * serial + [("Concurrent", CONCURRENT)]:
+    for name, arguments in [("Serial", ("--transactions=serial",))] * serial + [("Concurrent", ())]:
         with single_node(*arguments) as node:
             prepare(node)
             yield name, node
-    with pair(*CONCURRENT) as (primary, replica):
+    with pair() as (primary, replica):
         prepare(primary)
         primary.converge()
         yield "Concurrent, through a replica", replica
@@ -332,13 +332,41 @@ def slow_clients(options: argparse.Namespace) -> None:
         row(name, rate, *(f"{other / rate:.0%}" for other in others), errors.error_counts())
 
 
+def interleaved(options: argparse.Namespace) -> None:
+    """Two sessions update rows of their own. The server's CPU time is compared, because the client's is the same."""
+    table("CPU µs of the server for an UPDATE", "UPDATEs in each", "Consecutive", "Interleaved", "Ratio")
+    with single_node() as node, MySql(node.mysql_port) as first, MySql(node.mysql_port) as second:
+        create_accounts(node)
+        for length in 20, 80:
+            scripts = [
+                [(session, sql) for sql in ("BEGIN", *updates(start, length), "COMMIT")]
+                for session, start in ((first, 0), (second, 1000))
+            ]
+            orders = [scripts[0] + scripts[1], [step for pair in zip(*scripts, strict=True) for step in pair]]
+            times: list[list[float]] = [[], []]
+            for _ in range(3):
+                for steps, samples in zip(orders, times, strict=True):
+                    before, end, count = cpu_seconds(node.process.pid), time.monotonic() + options.seconds / 3, 0
+                    while time.monotonic() < end:
+                        for session, sql in steps:
+                            session.run(sql)
+                        count += 2 * length
+                    samples.append(1e6 * (cpu_seconds(node.process.pid) - before) / count)
+            consecutive, by_turns = map(statistics.median, times)
+            row(length, consecutive, by_turns, f"{by_turns / consecutive:.2f}")
+
+
+def updates(first: int, count: int) -> list[str]:
+    return [f"UPDATE account SET balance = balance + 1 WHERE id = {first + 11 * at}" for at in range(count)]
+
+
 def open_transactions(options: argparse.Namespace) -> None:
     count = 1000
     _, files_max = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
     table(f"{count:,} open transactions of 3 writes each, with `--memory 256MiB`", "Measure", "Value")
     limits = ["--memory=256MiB", f"--mysql-connections-max={2 * count}"]
-    with single_node(*CONCURRENT, *PATIENT, *limits) as node, ExitStack() as stack:
+    with single_node(*PATIENT, *limits) as node, ExitStack() as stack:
         create_accounts(node)
         writers = [Client(partial(book, count + account)) for account in range(8)]
         row("Transactions/s of 8 other clients, before", measure(node, writers, options.seconds / 2).rate)
@@ -379,7 +407,11 @@ def alone(options: argparse.Namespace) -> None:
         "Hrana, transaction": over_hrana,
     }
     table("One client, alternating between the servers: median latency", "Work", "Baseline, µs", "Serial", "Concurrent")
-    with single_node(program=options.baseline) as old, single_node() as serial, single_node(*CONCURRENT) as concurrent:
+    with (
+        single_node("--transactions=serial", program=options.baseline) as old,
+        single_node("--transactions=serial") as serial,
+        single_node(*CONCURRENT) as concurrent,
+    ):
         nodes = [old, serial, concurrent]
         for node in nodes:
             create_accounts(node)
@@ -404,7 +436,8 @@ def median_latencies(sessions: Sequence[Session], work: Callable[[Run], object],
 
 def main() -> None:
     parts = {
-        part.__name__: part for part in (own_rows, hot_row, sysbench, orders, slow_clients, open_transactions, alone)
+        part.__name__: part
+        for part in (own_rows, hot_row, sysbench, orders, slow_clients, interleaved, open_transactions, alone)
     }
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("parts", nargs="*", metavar="PART", help=f"any of {', '.join(parts)}; default: all")

@@ -25,6 +25,19 @@ CASES = (
         ["UPDATE item SET v = 51 WHERE id = 5", "INSERT INTO item VALUES (9, 50)"],
         ["UPDATE item SET v = 11 WHERE id = 1"],
     ),
+    (
+        "DELETE FROM item WHERE v NOT IN (SELECT n FROM total) AND id = 7",
+        ["INSERT INTO item VALUES (7, 70)"],
+        ["INSERT INTO item VALUES (0, 0)"],
+    ),
+    ("SELECT b.id FROM item a JOIN item b ON b.v = a.v WHERE a.id = 5 FOR UPDATE", ["INSERT INTO item VALUES (9, 50)"], []),
+    ("UPDATE item a JOIN item b ON b.v = a.v SET b.id = b.id + 10 WHERE a.id = 5", ["INSERT INTO item VALUES (9, 50)"], []),
+    ("DELETE b FROM item a JOIN item b ON b.v = a.v + 10 WHERE a.id = 4", ["INSERT INTO item VALUES (9, 50)"], []),
+    (
+        "INSERT INTO total SELECT b.id FROM item a JOIN item b ON b.v = a.v + 10 WHERE a.id = 4",
+        ["INSERT INTO item VALUES (9, 50)", "UPDATE item SET v = 51 WHERE id = 5"],
+        [],
+    ),
 )
 ROWS = "INSERT INTO item VALUES (1, 10), (2, 20), (3, 30), (4, 40), (5, 50)"
 

@@ -28,11 +28,11 @@ class Reads:
             "INSERT INTO rate VALUES ('usual', 3)",
         )
 
-    def is_old_or_conflict(self, sql, old):
+    def is_old(self, sql, old, or_conflict=False):
         try:
             self.assertEqual(self.a.value(sql), old)
         except SqlError as error:
-            if error.code != DEADLOCK:
+            if error.code != DEADLOCK or not or_conflict:
                 raise
         self.a.run("ROLLBACK")
         self.given("UPDATE account SET balance = IF(id = 3, 0, 50)")
@@ -44,31 +44,39 @@ class Reads:
                     self.a.script("BEGIN", balance(1))
                     self.b.run(TRANSFER)
                     self.a.script(*writes)
-                    self.is_old_or_conflict(second, 50)
+                    self.is_old(second, 50, or_conflict=second == AROUND_A_LOCK)
                 if name != "a pinned one":
                     with self.subTest(name, read=second, order="write, read, transfer"):
                         self.a.script("BEGIN", *writes, balance(1))
                         self.b.run(TRANSFER)
-                        self.is_old_or_conflict(second, 50)
+                        self.is_old(second, 50, or_conflict=second == AROUND_A_LOCK)
 
     def test_a_consistent_snapshot_keeps_its_moment_after_a_write(self):
         self.a.run("START TRANSACTION WITH CONSISTENT SNAPSHOT")
         self.b.run(TRANSFER)
         self.a.run("INSERT INTO note VALUES (1)")
         self.assertEqual(self.a.value("SELECT SUM(percent) FROM rate"), 3)
-        self.is_old_or_conflict(balance(2), 50)
+        self.is_old(balance(2), 50, or_conflict=True)
 
     def test_a_read_that_has_seen_undone_rows_still_counts(self):
         self.a.script("BEGIN", "INSERT INTO note VALUES (1)", "SAVEPOINT s", "UPDATE account SET balance = 1 WHERE id = 3")
         self.a.script("SELECT * FROM account WHERE id <> 2", "ROLLBACK TO s")
         self.b.run(TRANSFER)
-        self.is_old_or_conflict(balance(2), 50)
+        self.is_old(balance(2), 50)
 
     def test_an_own_write_does_not_hide_the_change_of_another(self):
         self.a.script("BEGIN", "SELECT SUM(balance) FROM account WHERE id <> 2")
         self.b.run(TRANSFER)
         self.a.script(*OWN_WRITES["a pinned one"], "UPDATE account SET balance = 20 WHERE id = 3")
-        self.is_old_or_conflict(balance(2), 50)
+        self.is_old(balance(2), 50)
+
+    def test_a_long_job_reads_its_first_snapshot_and_its_own_rows_while_others_write(self):
+        self.a.script("BEGIN", balance(1))
+        for turn in range(1, 21):
+            self.b.script(TRANSFER, f"INSERT INTO account VALUES ({100 + turn}, 7)")
+            self.a.run("UPDATE account SET balance = balance + 1 WHERE id = 3")
+            self.assertEqual(self.a.run("SELECT * FROM account ORDER BY id"), [(1, 50), (2, 50), (3, turn)])
+        self.a.run("COMMIT")
 
     def test_a_row_that_it_has_written_is_read_in_its_newest_version(self):
         self.a.script("BEGIN", balance(1))

@@ -243,6 +243,21 @@ async fn the_first_snapshot_has_the_rows_of_triggers_once() {
 }
 
 #[tokio::test]
+async fn the_first_snapshot_outlasts_schema_changes_of_other_tables() {
+    let node = node().await;
+    passes(&node, "CREATE TABLE altered AS SELECT 1 AS a").await;
+    let read = repeatable("SELECT sum(n) FROM t");
+    let mut session = concurrent(&node, &read).await;
+    let script = "UPDATE t SET n = 5; CREATE TABLE new(a); ALTER TABLE altered ADD b DEFAULT 2";
+    node.session().execute_script(script).await.unwrap();
+    let script = "UPDATE t SET n = n + 1 WHERE id = 1; INSERT INTO new VALUES (1); CREATE TABLE own AS SELECT 1";
+    session.execute_script(script).await.unwrap();
+    assert_eq!(integers(&ok(&mut session, &read).await), [6]);
+    let altered = run(&mut session, &repeatable("SELECT * FROM altered")).await;
+    assert_eq!(code(&altered), ErrorCode::BusySnapshot);
+}
+
+#[tokio::test]
 async fn a_first_snapshot_that_cannot_hold_an_own_row_is_a_conflict() {
     let node = node().await;
     passes(&node, "UPDATE t SET name = 'a' WHERE id = 1").await;

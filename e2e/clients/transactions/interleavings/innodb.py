@@ -147,11 +147,15 @@ class Follower:
 
     def may_lose_snapshot(self, transaction: Transaction) -> bool:
         """Returns whether the manual lets its moment move. `has_one_moment` then still applies."""
+        first = self.first_of(transaction)
+        read = {word for one in transaction.body if one.statement.role is Role.READ for word in one.statement.words}
+        tables = read & {table.name for table in self.history.script.catalog}
         return (
             self.history.script.pauses
-            or self.first_of(transaction).has_collided
+            or first.has_collided
+            or any(one.statement.feature == "large" for one in transaction.body)
             or any(
-                (one.statement.role is Role.SCHEMA or one.statement.feature == "large") and one.sent <= self.round
+                one.statement.role is Role.SCHEMA and one.statement.words & tables and one.sent <= self.round
                 for other in self.transactions.values()
                 if other.ended >= transaction.events[0].sent
                 for one in other.events

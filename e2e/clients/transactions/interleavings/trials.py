@@ -14,6 +14,7 @@ from harness.sizes import repeat
 from pymysql import MySQLError
 
 from .databases import SUSPENSION_SECONDS, InnoDB, Sqlite, Tidegate
+from .grammar import CONSISTENT_SNAPSHOT, SERIALIZABLE
 from .history import Event, Failure, History
 from .innodb import Parted, differs_from_innodb
 from .promises import broken_promises
@@ -133,7 +134,11 @@ class Trials:
         play(self.innodb, reference)
         theirs = [event.transaction for event in retryable_errors(reference)]
         self.counts["seeds with more retryable errors than on MariaDB"] += len(errors) > len(theirs)
-        for event in sorted(errors, key=lambda event: event.transaction not in theirs)[len(theirs) :]:
+        extra = sorted(errors, key=lambda event: event.transaction not in theirs)[len(theirs) :]
+        # These two are serializable here, and not on MariaDB or by other locks.
+        strict = {SERIALIZABLE, CONSISTENT_SNAPSHOT} & {one.begin for one in history.transactions.values()}
+        self.counts["of those, seeds without SERIALIZABLE or a consistent snapshot"] += bool(extra) and not strict
+        for event in extra:
             cause = "deadlock" if "a deadlock was found" in event.answer.message else "conflict"
             kind = f"{event.answer.error} {cause}" if event.answer.is_conflict else str(event.answer.error)
             self.extra_errors[f"{kind} at {event.statement.feature}"] += 1

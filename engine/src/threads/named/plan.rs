@@ -528,9 +528,6 @@ impl Planner<'_> {
         let (table, condition) = (&source.table, all_of(conditions));
         let select = join.map_or_else(|| source.ids(), |join| source.ids_in(join));
         let rows = format!("{select} WHERE {condition}");
-        if selects_in(&rows) > 1 {
-            return;
-        }
         let is_source = self.is_write && self.target.as_deref() != Some(&table.name);
         if is_source && keys.is_none() && self.limit.is_none() {
             let probe = (join.is_some() || !conditions.is_empty()).then(|| self.probe(&rows));

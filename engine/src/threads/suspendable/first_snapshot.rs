@@ -3,7 +3,10 @@
 //! A private copy reads the pages of that moment. It is given the present values of the rows that the transaction has
 //! written, and triggers do not fire, because the rows that they have written are among those.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
+
+use tidegate_sql::schema_rows::{SchemaRow, SchemaRows};
 
 use super::Suspendable;
 use crate::adapter::Connection;
@@ -32,7 +35,7 @@ impl Suspendable<'_> {
         if access.pin.is_some() || (searches && self.journal.reads.has_written_any(access)) {
             return None;
         }
-        let mut private = self.first_snapshot()?;
+        let mut private = self.first_snapshot(access)?;
         let connection = private.transaction.connection();
         let outcome = recording.play(|| self.transaction.read_on(connection, request, time_left));
         let has_failed = connection.copy_failure().is_some();
@@ -44,7 +47,7 @@ impl Suspendable<'_> {
         (!has_failed).then_some(outcome)
     }
 
-    fn first_snapshot(&mut self) -> Option<Private> {
+    fn first_snapshot(&mut self, access: &Access) -> Option<Private> {
         let (copies, id) = (&self.shared.copies, self.holder.id);
         let moment = self.journal.reads.pages()?;
         let (run, before) = (self.journal.reads.run(), self.transaction.head_before()?);
@@ -63,39 +66,63 @@ impl Suspendable<'_> {
                 (private, OwnRows::new(run, before))
             }
         };
-        let filled = self.fill(private.transaction.connection(), &mut own_rows);
-        if !filled.is_ok_and(|it| it) {
+        let snapshot = private.transaction.connection();
+        let Ok(Some(redefined)) = self.fill(snapshot, &mut own_rows) else {
             // The same would happen at each further read.
             self.journal.reads.forget_pages();
             return None;
-        }
+        };
         private.copy.own_rows = Some(own_rows);
+        let may_be_read =
+            |name: &String| access.is_open_ended || access.tables().any(|it| **it == **name);
+        if redefined.iter().any(may_be_read) {
+            copies.put_back(id, private);
+            return None;
+        }
         Some(private)
     }
 
-    /// Adds the rows that were written since the last read. Returns false if the schema has changed or they are too many.
-    /// It fails where an own row has a unique value that another row had in the snapshot.
-    fn fill(&mut self, snapshot: &mut Connection, own_rows: &mut OwnRows) -> Result<bool> {
+    /// Adds the rows that were written since the last read, and returns the tables whose definitions have changed since the
+    /// snapshot. Returns nothing if the rows are too many, or a view has changed. It fails where an own row has a unique
+    /// value that another row had in the snapshot.
+    fn fill(
+        &mut self,
+        snapshot: &mut Connection,
+        own_rows: &mut OwnRows,
+    ) -> Result<Option<BTreeSet<String>>> {
         let (facts, shared) = (self.transaction.facts()?, self.shared);
         let own = self.transaction.parts().0;
-        let touched = Touched::since(own, &mut own_rows.mark)?;
-        let Some(touched) = touched.filter(|it| !it.has_other_changes) else {
-            return Ok(false);
+        let Some(touched) = Touched::since(own, &mut own_rows.mark)? else {
+            return Ok(None);
         };
-        if !facts.are_of(snapshot)? {
-            return Ok(false);
-        }
+        let Some(redefined) = redefined(&own.schema_rows()?, &snapshot.schema_rows()?) else {
+            return Ok(None);
+        };
         let mut rows = Vec::new();
         touched.for_each(own, &facts, |_, table, id| {
-            rows.push((table.clone(), id));
+            rows.extend((!redefined.contains(&*table.name)).then(|| (table.clone(), id)));
             Ok(())
         })?;
         // The transaction has locked these rows, so their committed values stay.
         let committed =
             |table: &_, id| (shared.copies).with_real(shared, |real| values_of(real, table, id));
         let tables = touched.rows().chunk_by(|a, b| a.0 == b.0);
-        snapshot.without_triggers(tables.map(|it| &*it[0].0), |snapshot| {
+        let is_filled = snapshot.without_triggers(tables.map(|it| &*it[0].0), |snapshot| {
             own_rows.put(&rows, (own, snapshot), committed)
-        })
+        })?;
+        Ok(is_filled.then_some(redefined))
     }
+}
+
+/// Returns the tables whose definitions or indexes differ in two versions of the schema, unless a view differs.
+fn redefined(now: &SchemaRows, then: &SchemaRows) -> Option<BTreeSet<String>> {
+    fn texts<'r>(rows: impl Iterator<Item = &'r SchemaRow>) -> BTreeSet<&'r str> {
+        (rows.filter(|it| it.kind != "trigger").map(SchemaRow::text)).collect()
+    }
+    if now.version == then.version {
+        return Some(BTreeSet::new());
+    }
+    let mut tables = now.changed_tables(then);
+    tables.retain(|name| texts(now.of_table(name)) != texts(then.of_table(name)));
+    (texts(now.dependents()) == texts(then.dependents())).then_some(tables)
 }
