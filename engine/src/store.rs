@@ -376,9 +376,13 @@ impl Store {
         &self,
         pages: (Arc<dyn Pages>, usize),
         foreign_keys: Option<bool>,
+        cache_bytes: usize,
     ) -> Result<Connection> {
         let connection = self.configured(self.database.copy(pages)?.connect()?)?;
         let mut connection = connection.for_session(foreign_keys == Some(true));
+        connection.size_new_cache(cache_bytes >> 10)?;
+        // The pool of copies counts this cache.
+        connection.cache_share = None;
         match foreign_keys {
             Some(_) => connection.set_capture_setting(&CaptureSetting::of_keys()),
             None => connection.ignore_check_constraints(),

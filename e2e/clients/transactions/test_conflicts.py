@@ -172,11 +172,12 @@ class UnrelatedRows:
 class Phantoms:
     """Conflicts that take the place of InnoDB's gap locks."""
 
-    def test_a_new_row_ends_a_locking_read_of_a_join(self):
+    def test_a_row_that_takes_a_result_away_ends_a_write_with_a_join(self):
         self.create_jobs()
-        self.a.script("BEGIN", "SELECT job.id FROM job JOIN queue ON queue.id = job.queue FOR UPDATE")
-        self.passes(self.b, "INSERT INTO job (queue) VALUES (1)")
-        self.fails(DEADLOCK, self.a, "UPDATE job SET done = 1 WHERE id IN (1, 2)")
+        self.given("INSERT INTO queue VALUES (3, 0)")
+        self.a.script("BEGIN", "DELETE queue FROM queue LEFT JOIN job ON job.queue = queue.id WHERE job.id IS NULL")
+        self.passes(self.b, "INSERT INTO job (queue) VALUES (3)")
+        self.fails(DEADLOCK, self.a, "COMMIT")
 
     def test_read_committed_transactions_do_not_both_insert_what_the_other_found_missing(self):
         self.create_jobs()

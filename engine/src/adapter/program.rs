@@ -119,6 +119,29 @@ impl Connection {
             })
             .collect()
     }
+
+    /// Returns the columns of the first unique index that has only NOT NULL ones, and holds all rows.
+    pub(crate) fn first_complete_key(&self, table: &str) -> Vec<String> {
+        let schema = self.inner.current_schema();
+        let Some(declared) = schema.get_btree_table(tc::NamespaceId::ROOT, table) else {
+            return Vec::new();
+        };
+        let is_complete = |index: &&std::sync::Arc<tc::schema::Index>| {
+            let mut columns =
+                (index.columns.iter()).map(|it| declared.columns().get(it.pos_in_table));
+            index.unique
+                && index.where_clause.is_none()
+                && columns.all(|it| it.is_some_and(|it| it.notnull()))
+        };
+        let indexes = schema.get_indices(tc::NamespaceId::ROOT, table);
+        let first = indexes.filter(is_complete).min_by_key(|it| it.root_page);
+        Vec::from_iter(
+            first
+                .iter()
+                .flat_map(|it| &it.columns)
+                .map(|it| it.name.clone()),
+        )
+    }
 }
 
 /// True when a statement can fire a trigger or the action of a foreign key.

@@ -178,10 +178,13 @@ impl Journal {
     /// because a read that may have seen them must be repeated.
     pub(crate) fn undo_to(&mut self, name: &str) -> Option<Vec<Resource>> {
         let at = self.savepoint(name)?;
+        let start = self.savepoints[at].1;
+        for keys in self.reads.given_keys.values_mut() {
+            keys.retain(|(place, _)| *place < start);
+        }
         if !self.isolation.reads_committed() || self.pin.is_some() {
             return None;
         }
-        let start = self.savepoints[at].1;
         let is_write = |entry: &&Entry| matches!(entry.effect(), Effect::Write(_));
         let mut written = self.entries[start..]
             .iter()

@@ -205,6 +205,11 @@ impl Naming {
         (self.keyed.as_ref()).is_some_and(|own| own == table || is_parent)
     }
 
+    /// Returns whether the statement sets a unique key of its table.
+    pub(crate) fn offers_keys(&self) -> bool {
+        (self.offered.iter().flat_map(|it| &it.keys)).any(|it| it.role == Role::Own)
+    }
+
     /// Returns whether the statement finds existing rows by a key, and no others.
     pub(crate) fn seeks_rows(&self) -> bool {
         self.only_keys.is_some()

@@ -2,9 +2,10 @@
 //!
 //! A **range** is the condition by which a write or a locking read has searched one table. Another transaction that gives
 //! a row values which meet it waits for the holder, whose replay would otherwise find that row and fail. The condition
-//! itself is the lock, so a range is never wider than the gaps that InnoDB would lock.
+//! itself is the lock, so a range is no wider than the gaps that InnoDB would lock, unless it is too costly to test.
 
 use std::collections::HashMap;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
@@ -25,6 +26,8 @@ use crate::value::Value;
 pub(crate) const RANGES_MAX: usize = 256;
 /// A write runs at most so many queries against the ranges of one table. Their holders find any further phantom themselves.
 const TESTS_MAX: usize = 50_000;
+/// A range whose tests have visited so many rows for one write covers its whole table from then on.
+const VISITED_MAX: u64 = 100_000;
 
 /// The session that writes, with what stops and limits its queries.
 pub(crate) type Asker<'a> = (Owner, &'a Arc<Cancel>, RunLimits);
@@ -34,6 +37,7 @@ pub(crate) struct Range {
     holder: Holder,
     search: Arc<Search>,
     values: Vec<Value>,
+    covers_table: AtomicBool,
 }
 
 /// The ranges of all transactions, by table. Each lasts as long as the journal that holds it.
@@ -46,6 +50,7 @@ impl Range {
             holder,
             search: search.clone(),
             values: search.values_of(params),
+            covers_table: AtomicBool::new(false),
         }
     }
 
@@ -99,14 +104,21 @@ impl Ranges {
         for rows in rows.rows().chunk_by(|a, b| a.0 == b.0) {
             // One query tests each run of consecutive ids, such as those of an INSERT.
             let runs = || rows.chunk_by(|a, b| a.1.checked_add(1) == Some(b.1));
-            let ranges = self.of_others(owner, &rows[0].0);
-            let tests = (ranges.iter()).flat_map(|range| runs().map(move |run| (range, run)));
-            for (range, run) in tests.take(TESTS_MAX) {
-                let (claim, ids) = (range.claim(Mode::Shared), [run[0].1, run[run.len() - 1].1]);
-                if !claims.contains(&claim)
-                    && (range.search).finds(ids, &range.values, connection, cancel, limits)?
-                {
-                    claims.push(claim);
+            let mut tests = 0..TESTS_MAX;
+            for range in self.of_others(owner, &rows[0].0) {
+                let (claim, mut visited) = (range.claim(Mode::Shared), 0);
+                for (run, _) in runs().zip(&mut tests) {
+                    if claims.contains(&claim) {
+                        break;
+                    }
+                    let ids = [run[0].1, run[run.len() - 1].1];
+                    if range.covers_table.load(Ordering::Relaxed)
+                        || (range.search).finds(ids, &range.values, connection, cancel, limits)?
+                    {
+                        claims.push(claim.clone());
+                    }
+                    visited += connection.rows_scanned;
+                    (range.covers_table).fetch_or(visited > VISITED_MAX, Ordering::Relaxed);
                 }
             }
         }

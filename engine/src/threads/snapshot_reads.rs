@@ -17,6 +17,7 @@ use crate::locking::table::Name;
 use crate::names;
 use crate::threads::access::Access;
 use crate::threads::private::moments::Moment;
+use crate::threads::private::own_rows::GivenKeys;
 use crate::threads::shared::Shared;
 use crate::threads::step::Request;
 use crate::value::Value;
@@ -38,6 +39,8 @@ pub(crate) struct SnapshotReads {
     moment: Option<Seq>,
     /// This keeps the pages of the moment, or of the position that the session expects to become it.
     pages: Option<Arc<Moment>>,
+    /// They are noted while there are pages.
+    pub(crate) given_keys: GivenKeys,
     /// The pages of the moment have been asked for.
     has_asked_for_pages: bool,
     /// This counts the replays and undos, after each of which the change log has other positions for the written rows.
@@ -134,6 +137,10 @@ impl SnapshotReads {
 
     pub(crate) fn pages(&self) -> Option<Arc<Moment>> {
         (self.pages.clone()).filter(|it| Some(it.position) == self.moment && !it.is_lost())
+    }
+
+    pub(crate) fn keeps_pages(&self) -> bool {
+        self.pages.is_some()
     }
 
     pub(crate) fn forget_pages(&mut self) {

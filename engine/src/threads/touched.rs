@@ -93,10 +93,14 @@ impl Touched {
         self.rows.binary_search(row).is_ok()
     }
 
+    pub(crate) fn is_inserted(&self, row: &(Name, i64)) -> bool {
+        self.inserted.binary_search(row).is_ok()
+    }
+
     /// True for a lock that protects nothing once these changes are undone.
     pub(crate) fn ends_with_undo(&self, resource: &Resource) -> bool {
         match resource {
-            Resource::Row(table, id) => self.inserted.binary_search(&(table.clone(), *id)).is_ok(),
+            Resource::Row(table, id) => self.is_inserted(&(table.clone(), *id)),
             other => matches!(other, Resource::Unique(..)),
         }
     }

@@ -9,7 +9,7 @@ use tidegate_engine::{ErrorCode, ResultSet, Session, StatementOptions};
 use tidegate_testing::sizes::{seeds, sized};
 
 use crate::interleavings::Choices;
-use crate::locks::{begun, concurrent, node, node_with, passes};
+use crate::locks::{begun, concurrent, is_blocked, node, node_with, passes};
 use crate::replays::count;
 use crate::support::{Node, WithOptions, code, integer, locking_read, ok, run};
 
@@ -306,19 +306,65 @@ async fn an_own_row_stands_for_the_row_of_the_snapshot_that_has_its_key() {
             &[1, 3],
         ),
     ];
-    for (key, commit, write, expected) in cases {
+    let more: [(_, _, _, &[i64]); 4] = [
+        (
+            "NOT NULL UNIQUE",
+            "REPLACE INTO k VALUES (1)",
+            "DELETE FROM k WHERE id = 1",
+            &[2, 3],
+        ),
+        (
+            "PRIMARY KEY",
+            "DELETE FROM k WHERE id = 1",
+            "INSERT INTO k VALUES (1); DELETE FROM k WHERE id = 1",
+            &[2, 3],
+        ),
+        (
+            "PRIMARY KEY",
+            "DELETE FROM k WHERE id = 1",
+            "UPDATE k SET id = 1 WHERE id = 2; UPDATE k SET id = 5 WHERE id = 1",
+            &[3, 5],
+        ),
+        (
+            "PRIMARY KEY",
+            "DELETE FROM k WHERE id = 1",
+            "SAVEPOINT s; INSERT INTO k VALUES (1); ROLLBACK TO s; INSERT INTO k VALUES (9)",
+            &[1, 2, 3, 9],
+        ),
+    ];
+    for (key, commit, write, expected) in cases.into_iter().chain(more) {
         let node = node().await;
         let schema = format!("CREATE TABLE k(id INT {key}); INSERT INTO k VALUES (1), (2), (3)");
         node.session().execute_script(&schema).await.unwrap();
         let read = repeatable("SELECT id FROM k ORDER BY id");
         let mut session = concurrent(&node, &read).await;
         passes(&node, commit).await;
-        ok(&mut session, write).await;
+        session.execute_script(write).await.unwrap();
         assert_eq!(
             integers(&ok(&mut session, &read).await),
             expected,
             "{commit}; {write}"
         );
+    }
+}
+
+#[tokio::test]
+async fn a_range_that_is_too_costly_to_test_covers_its_table() {
+    for (rows, is_covered) in [(100, false), (120_000, true)] {
+        let node = node().await;
+        passes(
+            &node,
+            &format!("INSERT INTO other SELECT 0 FROM generate_series(1, {rows})"),
+        )
+        .await;
+        let search = "DELETE FROM t WHERE n + (SELECT sum(a) FROM other) = 7";
+        let _holder = concurrent(&node, search).await;
+        passes(&node, "INSERT INTO t(n) VALUES (1)").await;
+        assert_eq!(
+            is_blocked(&node, "INSERT INTO t(n) VALUES (1)").await,
+            is_covered
+        );
+        assert!(is_blocked(&node, "INSERT INTO t(n) VALUES (7)").await);
     }
 }
 

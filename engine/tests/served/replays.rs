@@ -92,7 +92,7 @@ async fn a_deferred_orphan_is_not_excused_by_the_parent_of_a_later_commit() {
 }
 
 #[tokio::test]
-async fn a_transaction_that_is_pinned_after_a_partial_replay_keeps_all_its_writes() {
+async fn a_transaction_that_is_pinned_on_a_private_copy_keeps_all_its_writes() {
     for pins in [
         "INSERT INTO t(n) VALUES (length(randomblob(2000000)) * 0 + 1)",
         "INSERT INTO t(n) SELECT value = 1 FROM generate_series(1, 10001)",

@@ -6,6 +6,7 @@ temporary tables of MariaDB that hold those rows.
 
 from collections import Counter
 from collections.abc import Hashable
+from itertools import combinations
 
 from .connections import Connection
 from .forms import KEYED
@@ -21,8 +22,8 @@ WITH_UNIQUE = ("item", "counter")
 
 
 class FirstSnapshot:
-    def __init__(self, transaction: Transaction, outside: Connection) -> None:
-        self.transaction, self.outside = transaction, outside
+    def __init__(self, transaction: Transaction, outside: Connection, found_rows: bool) -> None:
+        self.transaction, self.outside, self.found_rows = transaction, outside, found_rows
         words = {word for it in transaction.body if it.statement.role is Role.READ for word in it.statement.words}
         self.tables = sorted(words & {*KEY_COLUMNS, "log"})
         self.rows: dict[str, Answer] | None = None
@@ -44,16 +45,22 @@ class FirstSnapshot:
             self.written[event] |= {key_of(table, row) for row in differing}
 
     def answers(self, event: Event, session: Connection) -> list[Answer]:
-        """Returns nothing if a table has changed its form. REPLACE may or may not write a row that stays as it is."""
+        """Returns nothing if a table has changed its form.
+
+        A row that a write leaves as it is may count as written after REPLACE, and with CLIENT_FOUND_ROWS.
+        """
         effective = self.transaction.in_effect(event.answered)
         own = set().union(*(self.written.get(it, set()) for it in effective))
-        replaced = [key for it in effective if it.statement.feature == "replace" for key in it.statement.keys]
+        writes = [it for it in effective if it.statement.role is Role.WRITE and it.answer.changed]
+        replaced = [key for it in writes if self.found_rows or it.statement.feature == "replace" for key in it.statement.keys]
         also = {
             key_of(key.table, row)
             for key in replaced
             for row in session.ask(f"SELECT * FROM {key.table} WHERE {key.condition}").rows
         }
-        found = [self.read(event, session, keys) for keys in ([own] if also <= own else [own, own | also])]
+        doubtful = list(also - own)
+        choices = (some for size in range(len(doubtful) + 1) for some in combinations(doubtful, size))
+        found = [self.read(event, session, own.union(some)) for some in choices]
         return [answer for answer in found if answer]
 
     def read(self, event: Event, session: Connection, own: set[Hashable]) -> Answer | None:

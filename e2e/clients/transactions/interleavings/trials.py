@@ -136,7 +136,7 @@ class Trials:
         self.counts["seeds with more retryable errors than on MariaDB"] += len(errors) > len(theirs)
         extra = sorted(errors, key=lambda event: event.transaction not in theirs)[len(theirs) :]
         # These two are serializable here, and not on MariaDB or by other locks.
-        strict = {SERIALIZABLE, CONSISTENT_SNAPSHOT} & {one.begin for one in history.transactions.values()}
+        strict = {SERIALIZABLE, CONSISTENT_SNAPSHOT} & {one.begin for one in reference.transactions.values()}
         self.counts["of those, seeds without SERIALIZABLE or a consistent snapshot"] += bool(extra) and not strict
         for event in extra:
             cause = "deadlock" if "a deadlock was found" in event.answer.message else "conflict"

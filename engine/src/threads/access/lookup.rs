@@ -176,7 +176,11 @@ impl Table {
             let sql = format!("SELECT {list} FROM {}", shape.quoted_name());
             !list.contains('.') || connection.prepare(&sql).is_ok()
         });
-        let table = Arc::new(Self::new(shape, indexes, declared.autoincrement));
+        let identity = match shape.primary_key.is_empty() {
+            true => connection.first_complete_key(&name),
+            false => shape.primary_key.clone(),
+        };
+        let table = Arc::new(Self::new(shape, indexes, identity, declared.autoincrement));
         tables().insert(name, table.clone());
         Ok(Some(table))
     }

@@ -19,6 +19,8 @@ pub(crate) struct Table {
     pub(crate) shape: TableShape,
     /// The row id, and then the unique indexes.
     pub(crate) keys: Vec<Key>,
+    /// InnoDB would know a row by these columns: the primary key, or else a unique key without NULLs.
+    pub(crate) identity: Vec<String>,
     /// Reads a row by its id.
     pub(crate) row_sql: String,
     /// Reads the parts of all its unique indexes, if there are any.
@@ -48,7 +50,12 @@ pub(crate) struct ReservingInsert {
 }
 
 impl Table {
-    pub(super) fn new(shape: TableShape, indexes: Vec<UniqueIndex>, autoincrement: bool) -> Self {
+    pub(super) fn new(
+        shape: TableShape,
+        indexes: Vec<UniqueIndex>,
+        identity: Vec<String>,
+        autoincrement: bool,
+    ) -> Self {
         let (quoted, id) = (shape.quoted_name(), names::quote(&shape.rowid_alias));
         let held = indexes.iter().flat_map(|index| {
             index.parts.iter().map(|part| match &index.condition {
@@ -88,6 +95,7 @@ impl Table {
             keys: std::iter::once(row_id).chain(indexes).map(key).collect(),
             row_sql: format!("SELECT * FROM {quoted} WHERE {id} = ?"),
             last_id_sql: format!("SELECT {id} FROM {quoted} ORDER BY {id} DESC LIMIT 1"),
+            identity,
             autoincrement,
             shape,
         }

@@ -3,7 +3,7 @@
 //! An own row takes the place of the snapshot's row with the same primary key, as in InnoDB. Row ids cannot tell that,
 //! because the id of a row that another transaction has deleted may have been given again.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
 use crate::adapter::Connection;
@@ -22,7 +22,13 @@ pub(crate) struct OwnRows {
     pub(crate) mark: Seq,
     /// Each written row has its id in the snapshot, unless it was deleted.
     places: HashMap<(Name, i64), Option<i64>>,
+    /// These are the same ids in the snapshot.
+    taken: HashSet<(Name, i64)>,
 }
+
+/// Each written row has the keys that the transaction has given it, each with its place in the journal. They hide rows of
+/// the snapshot even after they have been changed again, and the change log does not show them.
+pub(crate) type GivenKeys = HashMap<(Name, i64), Vec<(usize, Vec<Value>)>>;
 
 /// Returns the stored values of a row.
 pub(crate) fn values_of(
@@ -38,74 +44,77 @@ pub(crate) fn values_of(
 
 impl OwnRows {
     pub(crate) fn new(run: u64, mark: Seq) -> Self {
-        let places = HashMap::new();
-        Self { run, mark, places }
+        let (places, taken) = Default::default();
+        Self {
+            run,
+            mark,
+            places,
+            taken,
+        }
     }
 
     /// Gives these rows of the snapshot the values that they have for the `own` connection. `committed` reads a row of
     /// the newest commit. Returns false if it cannot be told which row of the snapshot one of them stands for.
     pub(crate) fn put(
         &mut self,
-        rows: &[(Arc<Table>, i64)],
+        (rows, given): (&[(Arc<Table>, i64)], &GivenKeys),
         (own, snapshot): (&mut Connection, &mut Connection),
         mut committed: impl FnMut(&Table, i64) -> Result<Option<Vec<Value>>>,
     ) -> Result<bool> {
         // All go before any comes, since two of them may have exchanged a unique value.
         let mut freed = Vec::with_capacity(rows.len());
         for (table, id) in rows {
-            let place = match self.places.get(&(table.name.clone(), *id)) {
+            let row = (table.name.clone(), *id);
+            let place = match self.places.get(&row) {
                 _ if table.shape.integer_primary_key.is_some() => Some(*id),
                 Some(place) => *place,
-                None => match committed(table, *id)? {
+                None => match committed(table, *id)?.map(|it| (key_of(table, &it), it)) {
                     None => None,
-                    Some(before) if has_key(table, &before) => find(snapshot, table, &before)?,
-                    Some(before) => match values_of(snapshot, table, *id)? {
+                    Some((Some(key), _)) => find(snapshot, table, &key)?,
+                    Some((None, before)) => match values_of(snapshot, table, *id)? {
                         Some(old) if old != before => return Ok(false),
                         old => old.map(|_| *id),
                     },
                 },
             };
+            for (_, key) in given.get(&row).into_iter().flatten() {
+                let hidden = find(snapshot, table, key)?;
+                let is_own = |id: &i64| self.taken.contains(&(table.name.clone(), *id));
+                delete(snapshot, table, hidden.filter(|id| !is_own(id)))?;
+            }
+            if let Some(place) = place {
+                self.taken.remove(&(row.0, place));
+            }
             delete(snapshot, table, place)?;
             freed.push(place.unwrap_or(*id));
         }
         for ((table, id), freed) in rows.iter().zip(freed) {
             let values = values_of(own, table, *id)?;
-            let place = values.map(|values| insert(snapshot, table, values, freed));
-            self.places
-                .insert((table.name.clone(), *id), place.transpose()?);
+            let place =
+                (values.map(|values| insert(snapshot, table, values, freed))).transpose()?;
+            self.taken.extend(place.map(|it| (table.name.clone(), it)));
+            self.places.insert((table.name.clone(), *id), place);
         }
         Ok(true)
     }
 }
 
-/// Returns the values of a row's primary key.
-fn key_of<'v>(table: &'v Table, values: &'v [Value]) -> impl Iterator<Item = &'v Value> {
-    let shape = &table.shape;
-    let at = |name: &String| shape.columns.iter().position(|it| names::same(it, name));
-    shape
-        .primary_key
-        .iter()
-        .filter_map(at)
-        .map(|at| &values[at])
+/// Returns the values by which a row is known, if it has any.
+pub(crate) fn key_of(table: &Table, values: &[Value]) -> Option<Vec<Value>> {
+    let value = |name: &String| {
+        let at = (table.shape.columns.iter()).position(|it| names::same(it, name))?;
+        Some(values[at].clone()).filter(|it| *it != Value::Null)
+    };
+    let key: Option<Vec<Value>> = table.identity.iter().map(value).collect();
+    key.filter(|it| !it.is_empty())
 }
 
-fn has_key(table: &Table, values: &[Value]) -> bool {
-    let parts = key_of(table, values)
-        .filter(|it| **it != Value::Null)
-        .count();
-    parts > 0 && parts == table.shape.primary_key.len()
-}
-
-/// Returns the id of the row that has the primary key of these values.
-fn find(snapshot: &mut Connection, table: &Table, values: &[Value]) -> Result<Option<i64>> {
-    let shape = &table.shape;
-    let equal = (shape.primary_key.iter()).map(|name| format!("{} = ?", names::quote(name)));
-    let (row_id, equal) = (
-        names::quote(&shape.rowid_alias),
-        Vec::from_iter(equal).join(" AND "),
-    );
-    let sql = format!("SELECT {row_id} FROM {} WHERE {equal}", shape.quoted_name());
-    let found = snapshot.query_all(&sql, &Vec::from_iter(key_of(table, values).cloned()))?;
+/// Returns the id of the row that has this key.
+fn find(snapshot: &mut Connection, table: &Table, key: &[Value]) -> Result<Option<i64>> {
+    let equal = (table.identity.iter()).map(|name| format!("{} = ?", names::quote(name)));
+    let (shape, equal) = (&table.shape, Vec::from_iter(equal).join(" AND "));
+    let (name, row_id) = (shape.quoted_name(), names::quote(&shape.rowid_alias));
+    let found = snapshot.query_all(&format!("SELECT {row_id} FROM {name} WHERE {equal}"), key)?;
     Ok(found.first().and_then(|row| row.first()?.as_integer()))
 }
 
@@ -127,8 +136,8 @@ fn insert(
 ) -> Result<i64> {
     let (shape, mut columns) = (&table.shape, table.shape.column_list());
     if shape.integer_primary_key.is_none() {
-        if has_key(table, &values) {
-            let replaced = find(snapshot, table, &values)?;
+        if let Some(key) = key_of(table, &values) {
+            let replaced = find(snapshot, table, &key)?;
             delete(snapshot, table, replaced)?;
         }
         let is_free = values_of(snapshot, table, wanted)?.is_none();

@@ -22,7 +22,9 @@ use crate::threads::transaction::{Detached, Transaction};
 /// Copies share this part of the memory limit.
 const MEMORY_DIVISOR: usize = 12;
 /// They may take so many bytes where no limit is set, and never more.
-const BYTES_MAX: usize = 192 << 20;
+const BYTES_MAX: usize = 512 << 20;
+/// A copy on which a transaction writes has no larger page cache than this, because many are needed at once.
+const WRITING_CACHE_BYTES_MAX: usize = 2 << 20;
 /// A copy takes its page cache, as much again for the undo of a statement, and this much for each byte of the schema.
 const BYTES_PER_SCHEMA_BYTE: usize = 24;
 /// A copy that nobody has used for this time is closed.
@@ -152,16 +154,20 @@ impl Copies {
             Ok((real.page_bytes() as usize, texts * BYTES_PER_SCHEMA_BYTE))
         });
         let (page_bytes, schema_bytes) = measured.ok()?;
-        let memory = self.claim(2 * shared.store.cache_bytes() + schema_bytes)?;
+        let cache_bytes = shared.store.cache_bytes();
+        let (foreign_keys, cache_bytes) = match purpose {
+            Purpose::Writes { foreign_keys } => {
+                (Some(foreign_keys), cache_bytes.min(WRITING_CACHE_BYTES_MAX))
+            }
+            Purpose::Snapshot => (None, cache_bytes),
+        };
+        let memory = self.claim(2 * cache_bytes + schema_bytes, purpose)?;
         let source = Arc::new(Source {
             moment: Mutex::new(Some(moment)),
             real: self.real.clone(),
         });
-        let foreign_keys = match purpose {
-            Purpose::Writes { foreign_keys } => Some(foreign_keys),
-            Purpose::Snapshot => None,
-        };
-        let opened = (shared.store).private_copy((source.clone(), page_bytes), foreign_keys);
+        let opened =
+            (shared.store).private_copy((source.clone(), page_bytes), foreign_keys, cache_bytes);
         let mut state = self.state.lock();
         let spent = started.elapsed() * OPENING_DIVISOR;
         state.opened_until = Some(state.opened_until.unwrap_or(started).max(started) + spent);
@@ -255,13 +261,15 @@ impl Copies {
     }
 
     /// Counts the memory of a new copy. Free copies make way for it, and then those of transactions that pause.
-    fn claim(&self, bytes: usize) -> Option<Memory> {
+    /// A first snapshot takes anybody's, because its transaction might fail without one.
+    fn claim(&self, bytes: usize, purpose: Purpose) -> Option<Memory> {
         let budget = memory::limit().map_or(BYTES_MAX, |it| BYTES_MAX.min(it / MEMORY_DIVISOR));
         let mut state = self.state.lock();
         while !self.bytes.try_add(bytes, budget) {
             if state.free.pop().is_none() {
                 let (key, oldest) = state.held.iter().min_by_key(|it| it.1.copy.used)?;
-                let key = (oldest.copy.used.elapsed() >= PAUSE_MAX).then_some(*key)?;
+                let key = (purpose == Purpose::Snapshot || oldest.copy.used.elapsed() >= PAUSE_MAX)
+                    .then_some(*key)?;
                 state.held.remove(&key);
             }
         }

@@ -251,6 +251,7 @@ impl Suspendable<'_> {
         if !is_admitted {
             return Ok(None);
         }
+        self.note_given_keys(&rows, known)?;
         let locks = claims.into_iter().map(|claim| claim.resource);
         let written = Written {
             access,

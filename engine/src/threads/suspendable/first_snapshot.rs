@@ -12,14 +12,17 @@ use super::Suspendable;
 use crate::adapter::Connection;
 use crate::adapter::recording::Recording;
 use crate::error::Result;
+use crate::locking::manager::LOCK_BYTES;
 use crate::statement_gate::search::WORDS_PREFIX;
 use crate::threads::access::Access;
 use crate::threads::known::Known;
-use crate::threads::private::own_rows::{OwnRows, values_of};
+use crate::threads::named::Naming;
+use crate::threads::private::own_rows::{OwnRows, key_of, values_of};
 use crate::threads::private::pool::{Private, Purpose};
 use crate::threads::statement::Reply;
 use crate::threads::step::Request;
 use crate::threads::touched::Touched;
+use crate::value::Value;
 
 impl Suspendable<'_> {
     /// Runs a plain read in the first snapshot. Returns nothing if that cannot be shown.
@@ -45,6 +48,34 @@ impl Suspendable<'_> {
         self.shared.copies.put_back(self.holder.id, private);
         self.shared.locks.count("read_of_first_snapshot");
         (!has_failed).then_some(outcome)
+    }
+
+    /// After a write: notes the keys that it may have given to these rows.
+    pub(super) fn note_given_keys(&mut self, rows: &Touched, known: &Known) -> Result<()> {
+        if !self.journal.reads.keeps_pages() {
+            return Ok(());
+        }
+        let may_set_keys = known.naming.get().is_none_or(Naming::offers_keys);
+        let ((connection, facts), journal) = (self.transaction.parts(), &mut *self.journal);
+        rows.for_each(connection, facts, |connection, table, id| {
+            let row = (table.name.clone(), id);
+            let has_own_key =
+                table.shape.integer_primary_key.is_none() && !table.identity.is_empty();
+            if has_own_key
+                && (may_set_keys || rows.is_inserted(&row))
+                && let Some(key) =
+                    values_of(connection, table, id)?.and_then(|it| key_of(table, &it))
+            {
+                let keys = journal.reads.given_keys.entry(row).or_default();
+                let bytes = LOCK_BYTES + key.iter().map(Value::size_bytes).sum::<usize>();
+                match keys.iter().any(|it| it.1 == key) {
+                    true => {}
+                    false if journal.charge.grow(bytes) => keys.push((journal.entries.len(), key)),
+                    false => journal.reads.forget_pages(),
+                }
+            }
+            Ok(())
+        })
     }
 
     fn first_snapshot(&mut self, access: &Access) -> Option<Private> {
@@ -108,7 +139,11 @@ impl Suspendable<'_> {
             |table: &_, id| (shared.copies).with_real(shared, |real| values_of(real, table, id));
         let tables = touched.rows().chunk_by(|a, b| a.0 == b.0);
         let is_filled = snapshot.without_triggers(tables.map(|it| &*it[0].0), |snapshot| {
-            own_rows.put(&rows, (own, snapshot), committed)
+            own_rows.put(
+                (&rows, &self.journal.reads.given_keys),
+                (own, snapshot),
+                committed,
+            )
         })?;
         Ok(is_filled.then_some(redefined))
     }
