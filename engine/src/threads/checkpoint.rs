@@ -161,6 +161,7 @@ impl Checkpointer {
         let Some(drained) = drain() else {
             return Ok(false);
         };
+        let _stage = shared.stage.close();
         let kept = self.connection.take();
         let mut connection = match kept.map_or_else(|| shared.store.internal(), Ok) {
             Ok(connection) => connection,

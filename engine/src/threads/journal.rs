@@ -179,6 +179,7 @@ impl Journal {
     pub(crate) fn undo_to(&mut self, name: &str) -> Option<Vec<Resource>> {
         let at = self.savepoint(name)?;
         let start = self.savepoints[at].1;
+        self.reads.shown = None;
         for keys in self.reads.given_keys.values_mut() {
             keys.retain(|(place, _)| *place < start);
         }

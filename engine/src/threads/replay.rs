@@ -80,10 +80,11 @@ impl Journal {
     ) -> Result<bool> {
         let started = Instant::now();
         self.mark = replay.from;
-        self.reads.note_replay();
+        let shown = self.reads.shown.take().map(|(place, _)| place);
         let mut entries = std::mem::take(&mut self.entries);
         let mut outcome = Ok(true);
         for at in 0..entries.len() {
+            self.note_shown(shown.filter(|it| *it == at), transaction);
             outcome = self.check_reads(at, transaction, replay);
             if !matches!(outcome, Ok(true)) {
                 break;
@@ -102,6 +103,7 @@ impl Journal {
         }
         self.entries = entries;
         if matches!(outcome, Ok(true)) {
+            self.note_shown(shown.filter(|it| *it == self.entries.len()), transaction);
             outcome = self.check_reads(self.entries.len(), transaction, replay);
         }
         if matches!(outcome, Ok(true)) {
@@ -130,6 +132,13 @@ impl Journal {
             _ => true,
         };
         self.pin.is_none() && !self.has_written && self.entries.iter_mut().all(is_same)
+    }
+
+    /// The first snapshot has the rows of the entries before this place, which now have other positions in the log.
+    fn note_shown(&mut self, place: Option<usize>, transaction: &Transaction<'_>) {
+        if place.is_some() {
+            self.reads.shown = place.zip(self.mark.or(transaction.head_before()));
+        }
     }
 
     fn check_reads(

@@ -43,8 +43,9 @@ pub(crate) struct SnapshotReads {
     pub(crate) given_keys: GivenKeys,
     /// The pages of the moment have been asked for.
     has_asked_for_pages: bool,
-    /// This counts the replays and undos, after each of which the change log has other positions for the written rows.
-    run: u64,
+    /// The copy of the first snapshot has the rows of so many entries of the journal, which end at this position of the
+    /// transaction's change log. An undo makes them useless.
+    pub(crate) shown: Option<(usize, Seq)>,
     /// Others have changed these tables between the moment and `scanned`.
     changed: Tables,
     scanned: Seq,
@@ -147,14 +148,6 @@ impl SnapshotReads {
         self.pages = None;
     }
 
-    pub(crate) fn run(&self) -> u64 {
-        self.run
-    }
-
-    pub(crate) fn note_replay(&mut self) {
-        self.run += 1;
-    }
-
     pub(crate) fn has_written_any(&self, access: &Access) -> bool {
         access.tables().any(|it| self.written.contains_key(it))
     }
@@ -211,6 +204,7 @@ impl SnapshotReads {
     pub(crate) fn move_to(&mut self, position: Seq) {
         (self.moment, self.scanned) = (Some(position), position);
         (self.changed, self.has_asked_for_pages) = (Tables::default(), false);
+        self.shown = None;
     }
 
     /// Keeps a read, as far as memory allows.
@@ -237,7 +231,7 @@ impl SnapshotReads {
 
     /// A ROLLBACK TO counts as a write of every table that was written.
     pub(crate) fn note_undo(&mut self) {
-        self.run += 1;
+        self.shown = None;
         self.writes += 1;
         self.written.values_mut().for_each(|it| *it = self.writes);
     }

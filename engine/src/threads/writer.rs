@@ -131,10 +131,7 @@ impl Writer {
         {
             return Some(job);
         }
-        let write = || {
-            let _stage = self.shared.stage.close();
-            self.contained(|_| turn.take(WriterJob::Write(job), false))
-        };
+        let write = || self.contained(|_| turn.take(WriterJob::Write(job), false));
         hand_over_sockets(&runtime);
         at_disk(runtime.metrics().num_workers() - 1, write);
         drop(turn);
@@ -171,7 +168,6 @@ impl Writer {
     fn serve(&self, popped: Popped<WriterJob>) -> ControlFlow<(), bool> {
         let _span = self.shared.adopt_thread();
         let mut turn = self.turn.lock();
-        let _stage = self.shared.stage.close();
         turn.is_asleep = false;
         match popped {
             Popped::Entry(job) => gathering::serve(&self.shared, job, |job| turn.take(job, true)),
@@ -209,7 +205,9 @@ impl Writer {
 impl Turn {
     fn close(&mut self) {
         self.is_closed = true;
+        let stage = self.shared.stage.close();
         self.shared.copies.close(&self.shared, true);
+        drop(stage);
         self.groups.close();
         if let Some(connection) = self.internal.take() {
             self.shared.retire(connection);
@@ -222,6 +220,15 @@ impl Turn {
         if let Err(error) = self.may_run(&job) {
             return job.refuse(error);
         }
+        let shared = self.shared.clone();
+        let job = match job {
+            WriterJob::Resume(start) => match running::on_writer(&shared, start) {
+                Some(start) => WriterJob::Resume(start),
+                None => return,
+            },
+            job => job,
+        };
+        let _stage = shared.stage.close();
         match job {
             WriterJob::Write(job) => self.run(job, is_open),
             WriterJob::Lend(job) => self.lend(job),
@@ -279,9 +286,6 @@ impl Turn {
 
     /// Serves a suspended transaction until it ends or is suspended again.
     fn resume(&mut self, start: Box<Start>) {
-        let Some(start) = running::on_writer(&self.shared, start) else {
-            return;
-        };
         let foreign_keys = start.inbox.foreign_keys;
         match self.groups.take_connection(foreign_keys) {
             Ok(connection) => {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tidegate_engine::locking::{Isolation, LockMode, OnLocked};
 use tidegate_engine::statement_options::Repeatable;
-use tidegate_engine::{ErrorCode, ResultSet, Session, StatementOptions};
+use tidegate_engine::{ErrorCode, Params, ResultSet, Session, StatementOptions};
 use tidegate_testing::sizes::{seeds, sized};
 
 use crate::interleavings::Choices;
@@ -366,6 +366,35 @@ async fn a_range_that_is_too_costly_to_test_covers_its_table() {
         );
         assert!(is_blocked(&node, "INSERT INTO t(n) VALUES (7)").await);
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 4)]
+async fn parallel_statements_lose_no_update_and_share_no_id() {
+    let node = node_with(|options| options.wal_checkpoint_bytes = 256 << 10).await;
+    let mut workers = tokio::task::JoinSet::new();
+    for worker in 0..6 {
+        let mut session = node.session();
+        workers.spawn(async move {
+            let sum = repeatable("SELECT (SELECT sum(n) FROM t) - count(*) FROM other");
+            for turn in 0..60 {
+                let id = 1 + (worker + turn) % 3;
+                ok(&mut session, Isolation::ReadCommitted.begin_sql()).await;
+                ok(&mut session, "INSERT INTO other VALUES (1)").await;
+                assert_eq!(integers(&ok(&mut session, &sum).await), [-1]);
+                let read = format!("SELECT n FROM t WHERE id = {id}");
+                let read = locking_read(&read, LockMode::Exclusive, OnLocked::Wait);
+                let next = integers(&ok(&mut session, &read).await)[0] + 1;
+                let write = "UPDATE t SET n = ? WHERE id = ?";
+                let values = Params::positional([next.into(), id.into()]);
+                session.execute(write, values, false).await.unwrap();
+                ok(&mut session, "COMMIT").await;
+            }
+        });
+    }
+    workers.join_all().await;
+    let sums = "SELECT (SELECT sum(n) FROM t) + count(*) FROM other";
+    assert_eq!(integer(&mut node.session(), sums).await, 720);
+    assert!(count(&node, "statement_on_copy") > 360);
 }
 
 type Rows = BTreeMap<i64, i64>;

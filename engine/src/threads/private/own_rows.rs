@@ -7,7 +7,6 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
 use crate::adapter::Connection;
-use crate::change::Seq;
 use crate::error::Result;
 use crate::locking::table::Name;
 use crate::names;
@@ -15,11 +14,8 @@ use crate::threads::access::Table;
 use crate::value::Value;
 
 /// What a snapshot has of a transaction's rows.
+#[derive(Default)]
 pub(crate) struct OwnRows {
-    /// They are those of this run of the journal.
-    pub(crate) run: u64,
-    /// They were read up to this position of the transaction's change log.
-    pub(crate) mark: Seq,
     /// Each written row has its id in the snapshot, unless it was deleted.
     places: HashMap<(Name, i64), Option<i64>>,
     /// These are the same ids in the snapshot.
@@ -43,16 +39,6 @@ pub(crate) fn values_of(
 }
 
 impl OwnRows {
-    pub(crate) fn new(run: u64, mark: Seq) -> Self {
-        let (places, taken) = Default::default();
-        Self {
-            run,
-            mark,
-            places,
-            taken,
-        }
-    }
-
     /// Gives these rows of the snapshot the values that they have for the `own` connection. `committed` reads a row of
     /// the newest commit. Returns false if it cannot be told which row of the snapshot one of them stands for.
     pub(crate) fn put(

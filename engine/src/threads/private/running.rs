@@ -1,6 +1,6 @@
 //! Runs the next statement of a suspended transaction on its private copy.
 //!
-//! A quick statement runs on its session's thread if the `stage` is free, and any other on the writer. A statement that
+//! A quick statement runs on its session's thread if the `stage` is open, and any other on the writer. A statement that
 //! pins the transaction, its COMMIT, and any statement for which there is no copy go on to the real database.
 
 use std::sync::Arc;
@@ -11,8 +11,8 @@ use crate::activity::Phase;
 use crate::adapter::at_disk;
 use crate::adapter::copy::CopyFailure;
 use crate::error::Result;
-use crate::locking::Isolation;
-use crate::statement_gate::Kind;
+use crate::locking::{Isolation, OnLocked};
+use crate::statement_gate::{Kind, Verb};
 use crate::threads::journal::CHEAP_REPLAY;
 use crate::threads::known::Known;
 use crate::threads::shared::{Shared, UNLIMITED};
@@ -41,13 +41,15 @@ pub(crate) fn on_session(shared: &Arc<Shared>, start: Box<Start>) -> Option<Box<
         return Some(start);
     };
     if shared.options.reads_here == 0
+        || skips(request)
         || !known.was_quick()
         || !may_run_here(&start.journal, request)
     {
         return Some(start);
     }
     at_disk(shared.options.reads_here, || {
-        let Some(_stage) = (shared.stage.enter()).filter(|_| shared.check_writable().is_ok())
+        let Some(_stage) = (shared.stage.enter(inserts(&known, &start)))
+            .filter(|_| shared.check_writable().is_ok())
         else {
             return Some(start);
         };
@@ -58,11 +60,28 @@ pub(crate) fn on_session(shared: &Arc<Shared>, start: Box<Start>) -> Option<Box<
 /// For the writer: runs the next step, or gives the transaction back for the real database.
 pub(crate) fn on_writer(shared: &Arc<Shared>, start: Box<Start>) -> Option<Box<Start>> {
     let start = match statement_for_copy(shared, &start, Place::Writer) {
-        Some((known, _)) => serve(shared, start, &known, Place::Writer)?,
+        Some((known, request)) => {
+            let _alone = skips(request).then(|| shared.stage.close());
+            let _inserting = inserts(&known, &start).then(|| shared.stage.insert());
+            serve(shared, start, &known, Place::Writer)?
+        }
         None => start,
     };
     shared.copies.release(start.inbox.holder.id, false);
     Some(start)
+}
+
+/// SKIP LOCKED must not run beside other statements, because it would wait for a row that one of them locks meanwhile.
+fn skips(request: &Request) -> bool {
+    request.options.on_locked() == OnLocked::Skip
+}
+
+/// Returns whether a statement may give ids to new rows.
+fn inserts(known: &Known, start: &Start) -> bool {
+    let access = known.access[usize::from(start.inbox.foreign_keys)].get();
+    let only_changes = matches!(known.outline.verb, Verb::Update | Verb::Delete)
+        && access.is_some_and(|it| !it.has_hidden_effects);
+    matches!(known.kind, Kind::Write(_)) && !only_changes
 }
 
 /// Returns the next statement, if it should run on a copy.

@@ -1,18 +1,25 @@
-//! Lets one statement on a private copy run at a time, and only while the writer is idle or waits for a sync.
+//! Lets statements run on private copies only while the writer changes nothing, or waits for a sync.
 //!
 //! A write outside a transaction only looks at locks, and a pinned transaction takes none. Their rows are therefore
 //! unknown to others until `changes` has them, which is just before their COMMIT.
+//!
+//! Statements on copies run in parallel. If two of them meet at a row, the second to lock it is undone and waits.
 
 use std::time::Duration;
 
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::{Mutex, MutexGuard, RwLock, RwLockReadGuard};
 
 /// A session waits this long for another's statement, and then leaves its own to the writer.
 const WAIT_MAX: Duration = Duration::from_micros(500);
 
-/// A session holds the mutex during its statement. The value tells whether the writer is at work.
+/// See the module's head.
 #[derive(Default)]
-pub(crate) struct Stage(Mutex<bool>);
+pub(crate) struct Stage {
+    /// A session holds this for reading during its statement.
+    is_closed: RwLock<bool>,
+    /// A statement holds this from choosing the ids of new rows until it has locked them.
+    inserting: Mutex<()>,
+}
 
 /// Dropping this restores what the writer had said before.
 pub(crate) struct Said<'a> {
@@ -20,8 +27,14 @@ pub(crate) struct Said<'a> {
     before: bool,
 }
 
+/// A session may run one statement while it has this.
+pub(crate) struct Entered<'a> {
+    _inserting: Option<MutexGuard<'a, ()>>,
+    _open: RwLockReadGuard<'a, bool>,
+}
+
 impl Stage {
-    /// Waits for the statement that is running, and keeps further ones out.
+    /// Waits for the statements that are running, and keeps further ones out.
     pub(crate) fn close(&self) -> Said<'_> {
         self.say(true)
     }
@@ -31,14 +44,26 @@ impl Stage {
         self.say(false)
     }
 
-    /// Returns the right to run one statement beside the writer.
-    pub(crate) fn enter(&self) -> Option<MutexGuard<'_, bool>> {
-        let is_closed = self.0.try_lock_for(WAIT_MAX)?;
-        (!*is_closed).then_some(is_closed)
+    /// Admits a session's statement, unless it would have to wait for long.
+    pub(crate) fn enter(&self, inserts: bool) -> Option<Entered<'_>> {
+        let open = self.is_closed.try_read_for(WAIT_MAX).filter(|it| !**it)?;
+        let inserting = match inserts {
+            true => Some(self.inserting.try_lock_for(WAIT_MAX)?),
+            false => None,
+        };
+        Some(Entered {
+            _inserting: inserting,
+            _open: open,
+        })
+    }
+
+    /// Has the writer wait for its turn to insert on a copy.
+    pub(crate) fn insert(&self) -> MutexGuard<'_, ()> {
+        self.inserting.lock()
     }
 
     fn say(&self, is_closed: bool) -> Said<'_> {
-        let before = std::mem::replace(&mut *self.0.lock(), is_closed);
+        let before = std::mem::replace(&mut *self.is_closed.write(), is_closed);
         Said {
             stage: self,
             before,
@@ -48,6 +73,6 @@ impl Stage {
 
 impl Drop for Said<'_> {
     fn drop(&mut self) {
-        *self.stage.0.lock() = self.before;
+        *self.stage.is_closed.write() = self.before;
     }
 }

@@ -11,6 +11,7 @@ use tidegate_sql::schema_rows::{SchemaRow, SchemaRows};
 use super::Suspendable;
 use crate::adapter::Connection;
 use crate::adapter::recording::Recording;
+use crate::change::Seq;
 use crate::error::Result;
 use crate::locking::manager::LOCK_BYTES;
 use crate::statement_gate::search::WORDS_PREFIX;
@@ -81,11 +82,14 @@ impl Suspendable<'_> {
     fn first_snapshot(&mut self, access: &Access) -> Option<Private> {
         let (copies, id) = (&self.shared.copies, self.holder.id);
         let moment = self.journal.reads.pages()?;
-        let (run, before) = (self.journal.reads.run(), self.transaction.head_before()?);
+        let (shown, before) = (
+            self.journal.reads.shown.take(),
+            self.transaction.head_before()?,
+        );
         let mut own = copies.take_own(id, Purpose::Snapshot);
         let own_rows = own.as_mut().and_then(|it| it.copy.own_rows.take());
-        let (mut private, mut own_rows) = match (own, own_rows) {
-            (Some(own), Some(own_rows)) if own_rows.run == run => (own, own_rows),
+        let (mut private, mut own_rows, mut mark) = match (own, own_rows.zip(shown)) {
+            (Some(own), Some((own_rows, (_, mark)))) => (own, own_rows, mark),
             (own, _) => {
                 copies.with_real(self.shared, |_| Ok(())).ok()?;
                 let kept = own.or_else(|| copies.take_free(self.shared, id, Purpose::Snapshot));
@@ -94,16 +98,17 @@ impl Suspendable<'_> {
                 let mut private = kept.or_else(open)?;
                 let connection = private.transaction.connection();
                 connection.execute("BEGIN IMMEDIATE", &[]).ok()?;
-                (private, OwnRows::new(run, before))
+                (private, OwnRows::default(), before)
             }
         };
         let snapshot = private.transaction.connection();
-        let Ok(Some(redefined)) = self.fill(snapshot, &mut own_rows) else {
+        let Ok(Some(redefined)) = self.fill(snapshot, &mut own_rows, &mut mark) else {
             // The same would happen at each further read.
             self.journal.reads.forget_pages();
             return None;
         };
         private.copy.own_rows = Some(own_rows);
+        self.journal.reads.shown = Some((self.journal.entries.len(), mark));
         let may_be_read =
             |name: &String| access.is_open_ended || access.tables().any(|it| **it == **name);
         if redefined.iter().any(may_be_read) {
@@ -120,10 +125,11 @@ impl Suspendable<'_> {
         &mut self,
         snapshot: &mut Connection,
         own_rows: &mut OwnRows,
+        mark: &mut Seq,
     ) -> Result<Option<BTreeSet<String>>> {
         let (facts, shared) = (self.transaction.facts()?, self.shared);
         let own = self.transaction.parts().0;
-        let Some(touched) = Touched::since(own, &mut own_rows.mark)? else {
+        let Some(touched) = Touched::since(own, mark)? else {
             return Ok(None);
         };
         let Some(redefined) = redefined(&own.schema_rows()?, &snapshot.schema_rows()?) else {
