@@ -71,7 +71,7 @@ pub(super) fn swap(
     let (mut connection, path) = (shared.store.internal()?, shared.store.database_path());
     let blocked = shared.store.database().hooks().block_reads();
     shared.moments.lose_all();
-    shared.copies.close(shared, true);
+    shared.copies.close(true);
     empty_log(shared, &mut connection, tracker)?;
     on_point();
     let sums = finish()?;

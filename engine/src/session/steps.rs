@@ -321,7 +321,7 @@ impl Session {
             reserves_ids: false,
         };
         let remembered = self.with_journal(|journal| {
-            journal.reads.keep_pages(self.shared());
+            journal.reads.keep_pages(|it| self.shared().moment(it));
             let read = Read {
                 request,
                 recording: Recording::default(),

@@ -19,6 +19,7 @@ use parking_lot::Mutex;
 use crate::adapter::sparing;
 use crate::error::Result;
 use crate::result::ResultSet;
+use crate::threads::loan::PARAMETER_BYTES_MAX;
 use crate::threads::read_queue;
 use crate::threads::reader::Reader;
 use crate::threads::shared::Shared;
@@ -26,8 +27,6 @@ use crate::threads::statement::Statement;
 
 /// A read is stopped after this time: the shortest that supervision knows.
 pub(crate) const TIME_MAX: Duration = Duration::from_millis(1);
-/// The key of a longer parameter would take more than that time, in one instruction.
-pub(crate) const PARAMETER_BYTES_MAX: usize = 8 << 10;
 
 thread_local! {
     /// The connection that this thread had last: its processor still has that one's memory at hand.

@@ -19,8 +19,10 @@ use crate::statement_gate::SessionValues;
 use crate::statement_options::StatementOptions;
 use crate::threads::cancel::Cancel;
 use crate::threads::facts::Facts;
-use crate::threads::inline_reads::PARAMETER_BYTES_MAX;
 use crate::threads::statement::{self, RunLimits, Statement};
+
+/// The key of a longer parameter would take longer than a short read may, in one instruction.
+pub(crate) const PARAMETER_BYTES_MAX: usize = 8 << 10;
 
 /// Where a transaction's thread leaves its connection for the session.
 #[derive(Default)]

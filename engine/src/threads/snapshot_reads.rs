@@ -18,7 +18,6 @@ use crate::names;
 use crate::threads::access::Access;
 use crate::threads::private::moments::Moment;
 use crate::threads::private::own_rows::GivenKeys;
-use crate::threads::shared::Shared;
 use crate::threads::step::Request;
 use crate::value::Value;
 
@@ -127,12 +126,12 @@ impl SnapshotReads {
     }
 
     /// Keeps the pages of the moment from now on, if no checkpoint has overwritten them yet.
-    pub(crate) fn keep_pages(&mut self, shared: &Shared) {
+    pub(crate) fn keep_pages(&mut self, keep: impl FnOnce(Seq) -> Option<Arc<Moment>>) {
         if let Some(moment) = self.moment
             && !std::mem::replace(&mut self.has_asked_for_pages, true)
         {
             let kept = self.pages.take().filter(|it| it.position == moment);
-            self.pages = kept.or_else(|| shared.moment(moment));
+            self.pages = kept.or_else(|| keep(moment));
         }
     }
 

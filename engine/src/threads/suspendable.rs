@@ -49,7 +49,8 @@ use crate::threads::replay::Replay;
 use crate::threads::shared::Shared;
 use crate::threads::statement::Reply;
 use crate::threads::step::Request;
-use crate::threads::transaction::{Detached, Transaction};
+use crate::threads::transaction::Transaction;
+use crate::threads::transaction::state::Detached;
 use crate::threads::writing_loan::{LentWriting, Unsettled};
 pub(crate) use on_copy::OnCopy;
 

@@ -16,6 +16,7 @@
 //! told that it is gone.
 
 mod committing;
+pub(super) mod state;
 mod streamed;
 
 use std::sync::{Arc, mpsc};
@@ -23,12 +24,11 @@ use std::time::{Duration, Instant};
 
 use tidegate_sql::ErrorCode;
 
-use crate::activity::{Phase, WriteLockHold};
+use crate::activity::Phase;
 use crate::adapter::{Connection, Description, table_exists};
 use crate::change::Seq;
 use crate::ddl::fold;
 use crate::error::{Error, Result};
-use crate::gate::Pass;
 use crate::locking::BEGIN_WHOLE;
 use crate::log::logged::Ledger;
 use crate::log::view::{begin_snapshot, read_head};
@@ -48,11 +48,12 @@ use crate::threads::jobs::{LendJob, WriteLock, WriterJob};
 use crate::threads::keys;
 use crate::threads::known::Known;
 use crate::threads::loan::{Lendable, Lent};
-use crate::threads::rebuilds::{Rebuild, Wish};
+use crate::threads::rebuilds::Wish;
 use crate::threads::shared::Shared;
 use crate::threads::statement::{self, Reply, RunLimits, Statement};
 use crate::threads::step::Request;
 use crate::threads::write;
+use state::{Detached, Reading, State, Writing};
 
 /// While it waits for the write lock, a transaction looks this often whether its client is there.
 const WRITE_LOCK_POLL: Duration = Duration::from_millis(20);
@@ -76,72 +77,6 @@ pub(crate) struct Transaction<'a> {
     last_known: Option<Arc<Known>>,
 }
 
-/// All of a transaction, apart from the thread that it was on.
-pub(crate) struct Detached {
-    connection: Lendable,
-    id: u64,
-    foreign_keys: bool,
-    facts: Arc<Facts>,
-    state: State,
-}
-
-impl Detached {
-    /// The schema under which its last statement was inspected.
-    pub(crate) fn facts(&self) -> &Facts {
-        &self.facts
-    }
-
-    pub(crate) fn is_writing(&self) -> bool {
-        self.state.writing.is_some()
-    }
-
-    pub(crate) fn connection(&mut self) -> &mut Connection {
-        &mut self.connection
-    }
-
-    pub(crate) fn into_connection(self) -> Connection {
-        *self.connection.0.expect("it is not lent")
-    }
-}
-
-/// What it holds.
-#[derive(Default)]
-struct State {
-    /// Begun for the client, but not yet for the engine.
-    pending: bool,
-    read_only: bool,
-    /// The outermost savepoint opened the transaction, so its RELEASE commits.
-    opened_by_savepoint: bool,
-    savepoints: Vec<String>,
-    /// From the first read on, until the write lock is held.
-    reading: Option<Reading>,
-    writing: Option<Writing>,
-    changed_schema: bool,
-    /// It began with [`BEGIN_WHOLE`].
-    is_whole: bool,
-    /// It may hold a part of a schema statement.
-    is_doomed: bool,
-    /// Its facts were compared with the schema under the write lock, or in a snapshot that it cannot leave.
-    has_checked_facts: bool,
-    /// See [`Lent::failure`].
-    failure: Option<Error>,
-    rebuild: Rebuild,
-}
-
-/// A snapshot that others may have moved on from.
-struct Reading {
-    head: Seq,
-    _pass: Pass,
-}
-
-/// The write lock, and what is owed to the log.
-struct Writing {
-    ledger: Ledger,
-    hold: Option<WriteLockHold>,
-    /// None on the writer, which needs no loan.
-    _permit: Option<WriteLock>,
-}
-
 impl<'a> Transaction<'a> {
     /// None yet: the first statement begins it.
     pub(crate) fn new(
@@ -150,16 +85,10 @@ impl<'a> Transaction<'a> {
         id: u64,
         foreign_keys: bool,
     ) -> Self {
-        Self {
+        Self::of(
             shared,
-            connection: Lendable(Some(Box::new(connection))),
-            id,
-            foreign_keys,
-            facts: shared.facts.get(),
-            state: State::default(),
-            committed: None,
-            last_known: None,
-        }
+            Detached::new(connection, id, foreign_keys, shared.facts.get()),
+        )
     }
 
     /// Goes on with one that has not committed, on this thread.

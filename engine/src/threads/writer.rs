@@ -173,7 +173,7 @@ impl Writer {
             Popped::Entry(job) => gathering::serve(&self.shared, job, |job| turn.take(job, true)),
             Popped::TimedOut => {
                 turn.checkpointer.when_idle(&self.shared);
-                self.shared.copies.close(&self.shared, false);
+                self.shared.copies.close(false);
                 turn.is_asleep = self.shared.pool().is_some()
                     && self.shared.wal_bytes() == 0
                     && !self.shared.copies.are_open();
@@ -186,7 +186,7 @@ impl Writer {
         turn.checkpointer.when_due(&self.shared);
         if turn.copies_closed.elapsed() >= EXPIRE_EVERY {
             turn.copies_closed = Instant::now();
-            self.shared.copies.close(&self.shared, false);
+            self.shared.copies.close(false);
         }
         ControlFlow::Continue(turn.is_asleep)
     }
@@ -206,7 +206,7 @@ impl Turn {
     fn close(&mut self) {
         self.is_closed = true;
         let stage = self.shared.stage.close();
-        self.shared.copies.close(&self.shared, true);
+        self.shared.copies.close(true);
         drop(stage);
         self.groups.close();
         if let Some(connection) = self.internal.take() {

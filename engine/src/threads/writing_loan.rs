@@ -24,7 +24,8 @@ use crate::threads::shared::Shared;
 use crate::threads::statement::Reply;
 use crate::threads::step::{Request, RunStep, StepReply};
 use crate::threads::suspendable::Suspendable;
-use crate::threads::transaction::{Detached, Transaction};
+use crate::threads::transaction::Transaction;
+use crate::threads::transaction::state::Detached;
 use crate::threads::transaction_pool::pace_of_long_statements;
 use crate::{memory, supervision};
 

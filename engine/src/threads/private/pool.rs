@@ -16,8 +16,9 @@ use crate::adapter::{Connection, Unpooled};
 use crate::budget::{Account, COPIES};
 use crate::error::{Error, Result};
 use crate::memory::{self, pressure};
-use crate::threads::shared::Shared;
-use crate::threads::transaction::{Detached, Transaction};
+use crate::store::Store;
+use crate::threads::facts::Facts;
+use crate::threads::transaction::state::Detached;
 
 /// Copies share this part of the memory limit.
 const MEMORY_DIVISOR: usize = 12;
@@ -125,21 +126,21 @@ impl Copies {
     /// Returns another copy for a transaction. It must be [moved](Private::move_to) to a moment before its first use.
     pub(crate) fn take_free(
         &self,
-        shared: &Arc<Shared>,
+        facts: Arc<Facts>,
         id: u64,
         purpose: Purpose,
     ) -> Option<Private> {
-        let (mut state, version) = (self.state.lock(), shared.facts.get().version());
+        let (mut state, version) = (self.state.lock(), facts.version());
         state.free.retain(|it| it.1.schema_version == version);
         let at = state.free.iter().rposition(|it| it.1.purpose == purpose)?;
         let (connection, copy) = state.free.remove(at);
-        Some(Private::new(shared, id, connection, copy))
+        Some(Private::new(facts, id, connection, copy))
     }
 
     /// Opens a copy of a moment, if there is memory and time for that.
     pub(crate) fn open(
         &self,
-        shared: &Arc<Shared>,
+        (store, facts): (&Store, Arc<Facts>),
         (id, purpose): (u64, Purpose),
         moment: Arc<Moment>,
     ) -> Option<Private> {
@@ -148,13 +149,13 @@ impl Copies {
         if pressure::is_tight() || (is_rationed && purpose != Purpose::Snapshot) {
             return None;
         }
-        let measured = self.with_real(shared, |real| {
+        let measured = self.with_real(store, |real| {
             let schema = real.schema_rows()?;
             let texts: usize = schema.backwards().map(|it| it.text().len()).sum();
             Ok((real.page_bytes() as usize, texts * BYTES_PER_SCHEMA_BYTE))
         });
         let (page_bytes, schema_bytes) = measured.ok()?;
-        let cache_bytes = shared.store.cache_bytes();
+        let cache_bytes = store.cache_bytes();
         let (foreign_keys, cache_bytes) = match purpose {
             Purpose::Writes { foreign_keys } => {
                 (Some(foreign_keys), cache_bytes.min(WRITING_CACHE_BYTES_MAX))
@@ -166,14 +167,12 @@ impl Copies {
             moment: Mutex::new(Some(moment)),
             real: self.real.clone(),
         });
-        let opened =
-            (shared.store).private_copy((source.clone(), page_bytes), foreign_keys, cache_bytes);
+        let opened = store.private_copy((source.clone(), page_bytes), foreign_keys, cache_bytes);
         let mut state = self.state.lock();
         let spent = started.elapsed() * OPENING_DIVISOR;
         state.opened_until = Some(state.opened_until.unwrap_or(started).max(started) + spent);
         drop(state);
         let connection = opened.ok()?;
-        shared.locks.count("copy_opened");
         let copy = Copy {
             base: Base::default(),
             own_rows: None,
@@ -184,7 +183,7 @@ impl Copies {
             _unpooled: connection.unpool(),
             _memory: memory,
         };
-        Some(Private::new(shared, id, connection, copy))
+        Some(Private::new(facts, id, connection, copy))
     }
 
     /// Keeps a copy for the next statement of its transaction, unless it has failed.
@@ -218,7 +217,7 @@ impl Copies {
     }
 
     /// Closes the copies that are not in use, or all of them.
-    pub(crate) fn close(&self, shared: &Shared, all: bool) {
+    pub(crate) fn close(&self, all: bool) {
         if !self.are_open() && self.real.lock().is_none() {
             return;
         }
@@ -234,30 +233,19 @@ impl Copies {
         if !self.are_open()
             && let Some(real) = self.real.lock().take()
         {
-            shared.retire(real);
+            real.close().ok();
         }
-    }
-
-    /// Returns the newest commit as a base for a copy.
-    pub(crate) fn newest(&self, shared: &Shared) -> Result<(Base, Arc<Moment>)> {
-        let head = shared.head.borrow().seq;
-        let (base, under_way) = shared.changes.at(head).newest();
-        let (position, watermark) = match under_way {
-            Some(found) => found,
-            None => (head, self.with_real(shared, Connection::newest_watermark)?),
-        };
-        Ok((base, shared.moments.at(position, watermark)))
     }
 
     /// Lends the connection through which copies read their pages, and opens it if necessary.
     pub(crate) fn with_real<T>(
         &self,
-        shared: &Shared,
+        store: &Store,
         work: impl FnOnce(&mut Connection) -> Result<T>,
     ) -> Result<T> {
         let mut real = self.real.lock();
         let kept = real.take().filter(|it| !it.is_broken());
-        work(real.insert(kept.map_or_else(|| shared.store.reader(), Ok)?))
+        work(real.insert(kept.map_or_else(|| store.reader(), Ok)?))
     }
 
     /// Counts the memory of a new copy. Free copies make way for it, and then those of transactions that pause.
@@ -278,10 +266,10 @@ impl Copies {
 }
 
 impl Private {
-    fn new(shared: &Arc<Shared>, id: u64, connection: Connection, copy: Copy) -> Self {
+    fn new(facts: Arc<Facts>, id: u64, connection: Connection, copy: Copy) -> Self {
         let foreign_keys = copy.purpose == Purpose::Writes { foreign_keys: true };
         Self {
-            transaction: Transaction::new(shared, connection, id, foreign_keys).detach(),
+            transaction: Detached::new(connection, id, foreign_keys, facts),
             copy,
         }
     }

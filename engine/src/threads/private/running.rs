@@ -6,10 +6,12 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use super::changes::Base;
+use super::moments::Moment;
 use super::pool::{Private, Purpose};
 use crate::activity::Phase;
-use crate::adapter::at_disk;
 use crate::adapter::copy::CopyFailure;
+use crate::adapter::{Connection, at_disk};
 use crate::error::Result;
 use crate::locking::{Isolation, OnLocked};
 use crate::statement_gate::{Kind, Verb};
@@ -201,18 +203,32 @@ fn copy_for(shared: &Arc<Shared>, start: &mut Start, place: Place) -> Option<(Pr
         own.into_iter().for_each(|own| copies.put_back(id, own));
         return None;
     }
-    let (base, moment) = copies.newest(shared).ok()?;
-    let kept = own.or_else(|| copies.take_free(shared, id, purpose));
+    let (base, moment) = newest(shared).ok()?;
+    let kept = own.or_else(|| copies.take_free(shared.facts.get(), id, purpose));
     let mut private = match kept.and_then(|mut it| it.move_to(moment.clone()).then_some(it)) {
         Some(kept) => kept,
         None if place == Place::Session => return None,
         None => {
-            let opened = copies.open(shared, (id, purpose), moment);
+            let opened = copies.open((&shared.store, shared.facts.get()), (id, purpose), moment);
             journal.lacks_copy = opened.is_none();
-            opened?
+            opened.inspect(|_| shared.locks.count("copy_opened"))?
         }
     };
     private.copy.base = base;
     journal.rebasing += journal.cost;
     Some((private, true))
+}
+
+/// Returns the newest commit as a base for a copy.
+fn newest(shared: &Shared) -> Result<(Base, Arc<Moment>)> {
+    let head = shared.head.borrow().seq;
+    let (base, under_way) = shared.changes.at(head).newest();
+    let (position, watermark) = match under_way {
+        Some(found) => found,
+        None => (
+            head,
+            (shared.copies).with_real(&shared.store, Connection::newest_watermark)?,
+        ),
+    };
+    Ok((base, shared.moments.at(position, watermark)))
 }

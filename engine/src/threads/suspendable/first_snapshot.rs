@@ -91,10 +91,17 @@ impl Suspendable<'_> {
         let (mut private, mut own_rows, mut mark) = match (own, own_rows.zip(shown)) {
             (Some(own), Some((own_rows, (_, mark)))) => (own, own_rows, mark),
             (own, _) => {
-                copies.with_real(self.shared, |_| Ok(())).ok()?;
-                let kept = own.or_else(|| copies.take_free(self.shared, id, Purpose::Snapshot));
+                copies.with_real(&self.shared.store, |_| Ok(())).ok()?;
+                let kept = own
+                    .or_else(|| copies.take_free(self.shared.facts.get(), id, Purpose::Snapshot));
                 let kept = kept.and_then(|mut it| it.move_to(moment.clone()).then_some(it));
-                let open = || copies.open(self.shared, (id, Purpose::Snapshot), moment);
+                let open = || {
+                    copies.open(
+                        (&self.shared.store, self.shared.facts.get()),
+                        (id, Purpose::Snapshot),
+                        moment,
+                    )
+                };
                 let mut private = kept.or_else(open)?;
                 let connection = private.transaction.connection();
                 connection.execute("BEGIN IMMEDIATE", &[]).ok()?;
@@ -141,8 +148,9 @@ impl Suspendable<'_> {
             Ok(())
         })?;
         // The transaction has locked these rows, so their committed values stay.
-        let committed =
-            |table: &_, id| (shared.copies).with_real(shared, |real| values_of(real, table, id));
+        let committed = |table: &_, id| {
+            (shared.copies).with_real(&shared.store, |real| values_of(real, table, id))
+        };
         let tables = touched.rows().chunk_by(|a, b| a.0 == b.0);
         let is_filled = snapshot.without_triggers(tables.map(|it| &*it[0].0), |snapshot| {
             own_rows.put(

@@ -36,7 +36,7 @@ impl Suspendable<'_> {
         let access = known.and_then(|known| self.access(&known, &known.sql));
         let journal = &mut *self.journal;
         journal.reads.begin_at(position);
-        journal.reads.keep_pages(self.shared);
+        journal.reads.keep_pages(|it| self.shared.moment(it));
         let (Ok(access), Some(digest)) = (access, digest) else {
             return journal.reads.note_unknown_reads();
         };
@@ -78,7 +78,7 @@ impl Suspendable<'_> {
             self.require_newest(request, known, access, time_left)?;
             let newest = self.changes().and_then(|it| it.1.settled_head());
             self.journal.reads.begin_at(newest.ok_or(Stop::Unfit)?);
-            self.journal.reads.keep_pages(self.shared);
+            self.journal.reads.keep_pages(|it| self.shared.moment(it));
             if !self.journal.reads.is_after(newest.unwrap_or(seen)) {
                 return Ok(true);
             }
@@ -87,7 +87,7 @@ impl Suspendable<'_> {
             let records = self.transaction.parts().0.query_all(CHANGED_SQL, &bounds)?;
             self.journal.reads.note_stretch(seen, &records);
         }
-        self.journal.reads.keep_pages(self.shared);
+        self.journal.reads.keep_pages(|it| self.shared.moment(it));
         Ok(!self.journal.reads.is_outdated_for(access)
             || self.names_settled_rows(request, known, seen, time_left)?)
     }
@@ -164,7 +164,7 @@ impl Suspendable<'_> {
         let seen = self.transaction.head_before().ok_or(Error::Closed)?;
         (self.check_earlier_reads(request, time_left)).map_err(with_advice)?;
         self.journal.reads.move_to(seen);
-        self.journal.reads.keep_pages(self.shared);
+        self.journal.reads.keep_pages(|it| self.shared.moment(it));
         Ok(())
     }
 
