@@ -22,6 +22,7 @@ pub(crate) mod cache_loan;
 pub(crate) mod colliding;
 pub(crate) mod commit_sync;
 pub(crate) mod copy;
+pub(crate) mod copy_failure;
 mod corrected;
 mod covering;
 mod cursor;
@@ -132,7 +133,7 @@ pub struct Database {
     guard: Opaque<Option<Arc<Guard>>>,
     schemas: Opaque<Arc<SchemaVersions>>,
     /// It is set if the database is a private copy.
-    copy: Option<copy::FailureSlot>,
+    copy: Option<copy_failure::FailureSlot>,
 }
 
 /// A connection: one user at a time.
@@ -149,7 +150,7 @@ pub struct Connection {
     /// The version that `schemas` has of this connection's open transaction.
     own_schema: Option<i64>,
     types: result_types::KnownTypes,
-    copy: Option<copy::FailureSlot>,
+    copy: Option<copy_failure::FailureSlot>,
     broken: bool,
     only_planned: bool,
     spoiled: bool,

@@ -5,9 +5,9 @@
 use std::io::ErrorKind;
 use std::sync::Arc;
 
-use parking_lot::Mutex;
 use turso_core as tc;
 
+use super::copy_failure::{CopyFailure, FailureSlot};
 use super::log_file::Disk;
 use super::translate::contain;
 use super::{Connection, Database, Listing};
@@ -25,18 +25,6 @@ pub(crate) trait Pages: Send + Sync {
     /// Returns false for a page that does not exist.
     fn read(&self, number: u32, page: &mut [u8]) -> Result<bool>;
 }
-
-/// The reason why a copy has failed where the real database might not have.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum CopyFailure {
-    /// Its changed pages do not fit into its cache.
-    Outgrown,
-    /// One of its pages could not be read, or the engine has panicked.
-    Unusable,
-}
-
-/// A copy's connection learns here what has happened in its files.
-pub(super) type FailureSlot = Arc<Mutex<Option<CopyFailure>>>;
 
 struct Storage {
     pages: Arc<dyn Pages>,

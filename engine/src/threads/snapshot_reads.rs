@@ -115,6 +115,10 @@ impl SnapshotReads {
         self.writes
     }
 
+    pub(crate) fn has_moment(&self) -> bool {
+        self.moment.is_some()
+    }
+
     /// Returns whether the moment lies behind this position, or is still to come.
     pub(crate) fn is_after(&self, position: Seq) -> bool {
         self.moment.is_none_or(|moment| moment > position)

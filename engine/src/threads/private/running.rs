@@ -10,7 +10,7 @@ use super::changes::Base;
 use super::moments::Moment;
 use super::pool::{Private, Purpose};
 use crate::activity::Phase;
-use crate::adapter::copy::CopyFailure;
+use crate::adapter::copy_failure::CopyFailure;
 use crate::adapter::{Connection, at_disk};
 use crate::error::Result;
 use crate::locking::{Isolation, OnLocked};

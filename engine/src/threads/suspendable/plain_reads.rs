@@ -76,10 +76,13 @@ impl Suspendable<'_> {
         if self.base.is_some() && self.journal.reads.is_after(seen) {
             // What has not changed from the copy's base until now was the same at the moment in between.
             self.require_newest(request, known, access, time_left)?;
-            let newest = self.changes().and_then(|it| it.1.settled_head());
-            self.journal.reads.begin_at(newest.ok_or(Stop::Unfit)?);
+            if !self.journal.reads.has_moment() {
+                // Others may already see a commit that is under way, so the writer must wait for its end.
+                let newest = self.changes().and_then(|it| it.1.settled_head());
+                self.journal.reads.begin_at(newest.ok_or(Stop::Unfit)?);
+            }
             self.journal.reads.keep_pages(|it| self.shared.moment(it));
-            if !self.journal.reads.is_after(newest.unwrap_or(seen)) {
+            if !self.journal.reads.is_after(self.shared.head.borrow().seq) {
                 return Ok(true);
             }
         }
