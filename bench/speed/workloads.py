@@ -19,7 +19,7 @@ from typing import Any, TypeVar
 
 from harness.hrana import Client
 from harness.mysql import MySql, mariadb
-from harness.servers import CONCURRENT, QUIET, Node, Server, single_node
+from harness.servers import QUIET, Node, Server, single_node
 from harness.sessions import Rows
 from harness.usage import cpu_seconds, peak_mib
 from harness.waiting import wait_for
@@ -234,7 +234,7 @@ def beside_mariadb(options: Namespace, *arguments: str) -> Iterator[dict[str, Se
 
 
 def sysbench(options: Namespace) -> Samples:
-    with beside_mariadb(options, *CONCURRENT) as sides:
+    with beside_mariadb(options) as sides:
         for server in sides.values():
             run_sysbench(server, "oltp_read_write", "prepare")
         for workload in OLTP:

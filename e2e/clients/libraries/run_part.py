@@ -11,14 +11,14 @@ from pathlib import Path
 from harness.evidence import scratch_directory
 from harness.mysql import MYSQL8, MySql, MySql8
 from harness.ports import HOST
-from harness.servers import CONCURRENT, single_node
+from harness.servers import single_node
 from outcomes import read_report, surprises
 from parts import ADAPTERS, PARTS, command
 
 
 @contextmanager
 def tidegate() -> Iterator[int]:
-    with single_node(*CONCURRENT) as node:
+    with single_node() as node:
         subprocess.run([node.command[0], "db", "enable", "--url", node.url], check=True)
         yield node.mysql_port
 
