@@ -117,17 +117,20 @@ async fn a_snapshot_outlasts_the_schema_changes_of_others() {
 
 #[tokio::test]
 async fn a_locking_read_behind_an_undone_write_still_prevents_write_skew() {
-    // No range is locked at the second level, nor for a condition with a subquery.
-    for (isolation, seven) in [
-        (Isolation::ReadCommitted, "(SELECT 7)"),
-        (Isolation::RowsOnly, "7"),
+    // No range is locked at the second level, and none keeps out a row that only takes a result away.
+    for (isolation, condition) in [
+        (
+            Isolation::ReadCommitted,
+            "id = ID AND 7 NOT IN (SELECT n FROM t)",
+        ),
+        (Isolation::RowsOnly, "n = 7"),
     ] {
         let node = node().await;
         let mut sessions = Vec::new();
-        for _ in 0..2 {
+        for id in ["1", "2"] {
             let mut session = begun(&node, isolation, "SAVEPOINT s").await;
             ok(&mut session, "INSERT INTO other VALUES (1)").await;
-            let read = format!("SELECT id FROM t WHERE n = {seven}");
+            let read = format!("SELECT id FROM t WHERE {}", condition.replace("ID", id));
             ok(&mut session, &for_update(&read, OnLocked::Wait)).await;
             ok(&mut session, "ROLLBACK TO s").await;
             ok(&mut session, "INSERT INTO t(n) VALUES (7)").await;
