@@ -40,7 +40,9 @@ const CAPTURE_VERSION: &str = "v2";
 pub(crate) const COMMIT_RECORD: i64 = 2;
 /// `change_type` of an insert.
 pub(crate) const INSERT_RECORD: i64 = 1;
-/// The same for a deleted row.
+/// This is the `change_type` of an UPDATE, even of one that has left its row as it was.
+pub(crate) const UPDATE_RECORD: i64 = 0;
+/// This is the `change_type` of a deleted row.
 pub(crate) const DELETE_RECORD: i64 = -1;
 
 /// Reads the items in (from, to]. The caller holds a transaction whose head is `to`.

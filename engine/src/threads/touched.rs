@@ -9,7 +9,7 @@ use crate::change::Seq;
 use crate::ddl::fold;
 use crate::error::{Error, Result};
 use crate::locking::table::{Claim, Mode, Name, Resource};
-use crate::log::{COMMIT_RECORD, INSERT_RECORD};
+use crate::log::{COMMIT_RECORD, INSERT_RECORD, UPDATE_RECORD};
 use crate::names;
 use crate::statement_gate::search::Shadow;
 use crate::threads::access::{Table, add};
@@ -25,6 +25,8 @@ pub(crate) struct Touched {
     rows: Vec<(Name, i64)>,
     /// Those of them that did not exist before.
     inserted: Vec<(Name, i64)>,
+    /// Each row has the number of its UPDATEs, or 0 if it was also inserted or deleted.
+    updates: Vec<usize>,
     /// The log also shows a schema statement, a cleared table, or a change that leaves no row.
     pub(crate) has_other_changes: bool,
 }
@@ -53,7 +55,7 @@ impl Touched {
     pub(crate) fn next(connection: &mut Connection, mark: &mut Seq) -> Result<(Self, bool)> {
         let sql = "SELECT change_id, change_type, table_name, id FROM turso_cdc \
                    WHERE change_id > ? ORDER BY change_id LIMIT ?";
-        let (mut changes, mut count) = (Vec::<((Name, i64), bool)>::new(), 0);
+        let (mut changes, mut count) = (Vec::<((Name, i64), i64)>::new(), 0);
         let mut has_other_changes = false;
         let bounds = [mark.to_sql().into(), (ROWS_MAX as i64 + 1).into()];
         connection.query(sql, &bounds, |row| {
@@ -70,16 +72,22 @@ impl Touched {
             let last = changes.last().map(|((last, _), _)| last);
             let last = last.filter(|last| names::same(last, table));
             let table = last.map_or_else(|| fold(table).into(), Name::clone);
-            changes.push(((table, row.integer(3)?), row.integer(1)? == INSERT_RECORD));
+            changes.push(((table, row.integer(3)?), row.integer(1)?));
             Ok(())
         })?;
-        // The first change of each row stays.
         changes.sort_by(|a, b| a.0.cmp(&b.0));
+        let updates = changes.chunk_by(|a, b| a.0 == b.0).map(|of_row| {
+            let is_only_updated = of_row.iter().all(|it| it.1 == UPDATE_RECORD);
+            if is_only_updated { of_row.len() } else { 0 }
+        });
+        let updates = updates.collect();
+        // The first change of each row stays.
         changes.dedup_by(|a, b| a.0 == b.0);
-        let inserted = changes.iter().filter(|(_, is_insert)| *is_insert);
+        let inserted = changes.iter().filter(|it| it.1 == INSERT_RECORD);
         let touched = Self {
             inserted: inserted.map(|(row, _)| row.clone()).collect(),
             rows: changes.into_iter().map(|(row, _)| row).collect(),
+            updates,
             has_other_changes,
         };
         Ok((touched, count <= ROWS_MAX))
@@ -95,6 +103,12 @@ impl Touched {
 
     pub(crate) fn is_inserted(&self, row: &(Name, i64)) -> bool {
         self.inserted.binary_search(row).is_ok()
+    }
+
+    /// Returns how often a row was updated, or 0 if it was also inserted or deleted.
+    pub(crate) fn updates_of(&self, row: &(Name, i64)) -> usize {
+        let at = self.rows.binary_search(row).ok();
+        at.and_then(|at| self.updates.get(at)).map_or(0, |it| *it)
     }
 
     /// True for a lock that protects nothing once these changes are undone.

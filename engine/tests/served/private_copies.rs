@@ -243,6 +243,32 @@ async fn the_first_snapshot_has_the_rows_of_triggers_once() {
 }
 
 #[tokio::test]
+async fn a_row_that_an_update_leaves_as_it_was_is_no_own_change() {
+    // The snapshot has 0, and another transaction commits 5. Each case has the own values, and what is read after them.
+    let cases: [(&[i64], _); 4] = [
+        (&[5], Some(0)),
+        (&[6], Some(6)),
+        (&[5, 6], Some(6)),
+        (&[6, 5], None),
+    ];
+    for read in ["SELECT n FROM t WHERE id = 1", "SELECT sum(n) FROM t"].map(repeatable) {
+        for (values, expected) in cases {
+            let node = node().await;
+            let mut session = concurrent(&node, &read).await;
+            passes(&node, "UPDATE t SET n = 5 WHERE id = 1").await;
+            for n in values {
+                ok(&mut session, &format!("UPDATE t SET n = {n} WHERE id = 1")).await;
+            }
+            let outcome = run(&mut session, &read).await;
+            match expected {
+                Some(n) => assert_eq!(integers(&outcome.unwrap()), [n], "{values:?}"),
+                None => assert_eq!(code(&outcome), ErrorCode::BusySnapshot),
+            }
+        }
+    }
+}
+
+#[tokio::test]
 async fn the_first_snapshot_outlasts_schema_changes_of_other_tables() {
     let node = node().await;
     passes(&node, "CREATE TABLE altered AS SELECT 1 AS a").await;

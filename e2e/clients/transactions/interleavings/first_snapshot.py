@@ -22,8 +22,8 @@ WITH_UNIQUE = ("item", "counter")
 
 
 class FirstSnapshot:
-    def __init__(self, transaction: Transaction, outside: Connection, found_rows: bool) -> None:
-        self.transaction, self.outside, self.found_rows = transaction, outside, found_rows
+    def __init__(self, transaction: Transaction, outside: Connection) -> None:
+        self.transaction, self.outside = transaction, outside
         words = {word for it in transaction.body if it.statement.role is Role.READ for word in it.statement.words}
         self.tables = sorted(words & {*KEY_COLUMNS, "log"})
         self.rows: dict[str, Answer] | None = None
@@ -47,12 +47,12 @@ class FirstSnapshot:
     def answers(self, event: Event, session: Connection) -> list[Answer]:
         """Returns nothing if a table has changed its form.
 
-        A row that a write leaves as it is may count as written after REPLACE, and with CLIENT_FOUND_ROWS.
+        A row that a write leaves as it is may count as written after REPLACE.
         """
         effective = self.transaction.in_effect(event.answered)
         own = set().union(*(self.written.get(it, set()) for it in effective))
         writes = [it for it in effective if it.statement.role is Role.WRITE and it.answer.changed]
-        replaced = [key for it in writes if self.found_rows or it.statement.feature == "replace" for key in it.statement.keys]
+        replaced = [key for it in writes if it.statement.feature == "replace" for key in it.statement.keys]
         also = {
             key_of(key.table, row)
             for key in replaced

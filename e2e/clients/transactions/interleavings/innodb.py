@@ -96,7 +96,7 @@ class Follower:
 
     def first_of(self, transaction: Transaction) -> FirstSnapshot:
         if transaction not in self.first:
-            self.first[transaction] = FirstSnapshot(transaction, self.outside, self.history.script.found_rows)
+            self.first[transaction] = FirstSnapshot(transaction, self.outside)
         return self.first[transaction]
 
     def has_one_moment(self, event: Event, transaction: Transaction) -> bool:

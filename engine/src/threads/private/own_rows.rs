@@ -1,7 +1,8 @@
 //! Puts the rows that a transaction has written into its first snapshot.
 //!
 //! An own row takes the place of the snapshot's row with the same primary key, as in InnoDB. Row ids cannot tell that,
-//! because the id of a row that another transaction has deleted may have been given again.
+//! because the id of a row that another transaction has deleted may have been given again. A row that an UPDATE has left as it was
+//! is not an own row.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -11,6 +12,7 @@ use crate::error::Result;
 use crate::locking::table::Name;
 use crate::names;
 use crate::threads::access::Table;
+use crate::threads::touched::Touched;
 use crate::value::Value;
 
 /// What a snapshot has of a transaction's rows.
@@ -40,16 +42,33 @@ pub(crate) fn values_of(
 
 impl OwnRows {
     /// Gives these rows of the snapshot the values that they have for the `own` connection. `committed` reads a row of
-    /// the newest commit. Returns false if it cannot be told which row of the snapshot one of them stands for.
+    /// the newest commit. Returns false if it cannot be told whether one of them has changed, or which row of the snapshot
+    /// it stands for.
     pub(crate) fn put(
         &mut self,
-        (rows, given): (&[(Arc<Table>, i64)], &GivenKeys),
+        (written, touched, given): (&[(Arc<Table>, i64)], &Touched, &GivenKeys),
         (own, snapshot): (&mut Connection, &mut Connection),
         mut committed: impl FnMut(&Table, i64) -> Result<Option<Vec<Value>>>,
     ) -> Result<bool> {
+        let mut rows = Vec::with_capacity(written.len());
+        for (table, id) in written {
+            let row = (table.name.clone(), *id);
+            let updates = touched.updates_of(&row);
+            if updates > 0 && !self.places.contains_key(&row) {
+                let values = values_of(own, table, *id)?;
+                if values == committed(table, *id)? {
+                    // Several UPDATEs may have changed the row and changed it back.
+                    if updates > 1 && values != values_of(snapshot, table, *id)? {
+                        return Ok(false);
+                    }
+                    continue;
+                }
+            }
+            rows.push((table, id));
+        }
         // All go before any comes, since two of them may have exchanged a unique value.
         let mut freed = Vec::with_capacity(rows.len());
-        for (table, id) in rows {
+        for &(table, id) in &rows {
             let row = (table.name.clone(), *id);
             let place = match self.places.get(&row) {
                 _ if table.shape.integer_primary_key.is_some() => Some(*id),
@@ -74,7 +93,7 @@ impl OwnRows {
             delete(snapshot, table, place)?;
             freed.push(place.unwrap_or(*id));
         }
-        for ((table, id), freed) in rows.iter().zip(freed) {
+        for ((table, id), freed) in rows.into_iter().zip(freed) {
             let values = values_of(own, table, *id)?;
             let place =
                 (values.map(|values| insert(snapshot, table, values, freed))).transpose()?;

@@ -154,7 +154,7 @@ impl Suspendable<'_> {
         let tables = touched.rows().chunk_by(|a, b| a.0 == b.0);
         let is_filled = snapshot.without_triggers(tables.map(|it| &*it[0].0), |snapshot| {
             own_rows.put(
-                (&rows, &self.journal.reads.given_keys),
+                (&rows, &touched, &self.journal.reads.given_keys),
                 (own, snapshot),
                 committed,
             )

@@ -9,18 +9,19 @@ use crate::adapter::recording::Recording;
 use crate::change::Seq;
 use crate::error::{Error, Result};
 use crate::log::meta;
-use crate::threads::access::Access;
+use crate::threads::access::{Access, Table};
 use crate::threads::journal::is_repeatable;
 use crate::threads::known::Known;
 use crate::threads::named::Naming;
+use crate::threads::private::own_rows::values_of;
 use crate::threads::replay::Replay;
 use crate::threads::snapshot_reads::{CHANGED_SQL, Read};
 use crate::threads::statement::Reply;
 use crate::threads::step::Request;
 
-/// This query gives the position of a row's last change behind another position.
-const LAST_CHANGE_SQL: &str = "SELECT change_id FROM turso_cdc WHERE change_id > ? AND id = ? \
-                               AND table_name = ? COLLATE NOCASE ORDER BY change_id DESC LIMIT 1";
+/// This query finds a change of a row in a stretch of the change log.
+const CHANGE_SQL: &str = "SELECT 1 FROM turso_cdc WHERE change_id > ? AND change_id <= ? AND id = ? \
+                          AND table_name = ? COLLATE NOCASE LIMIT 1";
 /// A read that names more rows is judged by its table, because each row costs a search of the change log.
 const NAMED_ROWS_MAX: usize = 16;
 
@@ -127,7 +128,7 @@ impl Suspendable<'_> {
     }
 
     /// Returns whether a read depends only on rows that are as they were at the moment, or that this transaction has
-    /// written. InnoDB shows those in their newest version too.
+    /// changed. InnoDB shows those in their newest version too.
     fn names_settled_rows(
         &mut self,
         request: &Request,
@@ -145,17 +146,26 @@ impl Suspendable<'_> {
         let Some((table, ids)) = found.filter(|(_, ids)| ids.len() <= NAMED_ROWS_MAX) else {
             return Ok(false);
         };
+        let Some(described) = Table::named(connection, facts, table)? else {
+            return Ok(false);
+        };
         for id in ids {
-            let since = moment.unwrap_or(newest).to_sql();
-            let last = connection.query_all(
-                LAST_CHANGE_SQL,
-                &[since.into(), id.into(), (**table).into()],
-            )?;
-            let is_settled = match last.first().and_then(|row| row.first()?.as_integer()) {
-                Some(position) => position > newest.to_sql(),
-                None => moment.is_some(),
+            let mut is_logged = |from: Seq, to: i64| -> Result<bool> {
+                let params = [from.to_sql().into(), to.into(), id.into(), (**table).into()];
+                Ok(!connection.query_all(CHANGE_SQL, &params)?.is_empty())
             };
-            if !is_settled {
+            if let Some(moment) = moment
+                && !is_logged(moment, newest.to_sql())?
+            {
+                continue;
+            }
+            if !is_logged(newest, i64::MAX)? {
+                return Ok(false);
+            }
+            // The change log also has the UPDATEs that have left their rows as they were.
+            let (own, shared) = (values_of(connection, &described, id)?, self.shared);
+            let committed = |real: &mut _| values_of(real, &described, id);
+            if own.is_some() && own == shared.copies.with_real(&shared.store, committed)? {
                 return Ok(false);
             }
         }
