@@ -49,6 +49,8 @@ class Follower:
         self.first: dict[Transaction, FirstSnapshot] = {}
         # The node has answered one of their reads with the newest commit, so their moment has moved.
         self.moved: set[Transaction] = set()
+        # These reads after a write must give exactly the first snapshot with the own rows.
+        self.exact: set[Event] = set()
         self.round = 0
 
     def follow(self, events: list[Event]) -> Failure | None:
@@ -106,6 +108,9 @@ class Follower:
         committed = self.outside.ask(event.mirror)
         earlier = transaction.body[: transaction.body.index(event)]
         has_written = any(one.statement.role is Role.WRITE for one in earlier)
+        if has_written and event in self.exact:
+            # The moment is known to be the first one. The own rows may make the answer equal to a later commit's by chance.
+            committed = self.moments[transaction][0][event]
         is_foreign = not has_written or event.agrees_with(committed)
         if not (event.answer.error or committed.error):
             rows = [row for row in event.answer.rows if is_foreign or row in committed.rows]
@@ -138,6 +143,7 @@ class Follower:
         first.take()
         answers = first.answers(event, session)
         if answers and transaction not in self.moved and not self.may_lose_snapshot(transaction):
+            self.exact.add(event)
             return answers
         if not any(event.agrees_with(answer) for answer in answers):
             self.moved.add(transaction)
