@@ -362,9 +362,9 @@ async fn interleave(
     committed
 }
 
-/// Gives the count of conflicts.
-async fn judge(kinds: &[Option<Isolation>]) -> u64 {
-    let mut conflicts = 0;
+/// Returns how many statements have met a conflict, and how many have met a lock.
+async fn judge(kinds: &[Option<Isolation>]) -> (u64, u64) {
+    let (mut conflicts, mut waits) = (0, 0);
     for seed in seeds(1, sized(1, 1, 25)) {
         let (node, sqlite) = (
             Node::start(),
@@ -428,8 +428,9 @@ async fn judge(kinds: &[Option<Isolation>]) -> u64 {
         );
         count("compared", compared as u64);
         conflicts += stats.events.get("conflict").unwrap_or(&0);
+        waits += stats.events.get("lock_wait").unwrap_or(&0);
     }
-    conflicts
+    (conflicts, waits)
 }
 
 #[tokio::test]
@@ -439,12 +440,15 @@ async fn serial_transactions_and_the_writes_that_pass_them_never_conflict() {
 
 #[tokio::test]
 async fn serializable_transactions_answer_as_if_they_ran_one_after_another() {
-    assert!(judge(&[Some(Isolation::Serializable)]).await > 0);
+    let (conflicts, _) = judge(&[Some(Isolation::Serializable)]).await;
+    assert!(conflicts > 0);
 }
 
 #[tokio::test]
 async fn under_read_committed_writes_and_locking_reads_do() {
-    assert!(judge(&[Some(Isolation::ReadCommitted)]).await > 0);
+    // Range locks make the later writer wait, so a seed may have no conflict at all.
+    let (_, waits) = judge(&[Some(Isolation::ReadCommitted)]).await;
+    assert!(waits > 0);
 }
 
 /// With several threads in the runtime, statements also run on loan.
