@@ -41,6 +41,46 @@ class Sources:
         collect.result()
         self.assertEqual(self.a.value("SELECT amount FROM total"), 55)
 
+    def test_a_subquery_outside_a_select_reads_the_newest_rows_and_keeps_them(self):
+        amount = "(SELECT amount FROM inbox WHERE id = 1)"
+        programs = {
+            "PROCEDURE assigns": f"() BEGIN DECLARE n INT; SET n = {amount}; SET @seen = n; END",
+            "PROCEDURE decides": f"() IF {amount} = 55 THEN SET @seen = 55; END IF",
+            "PROCEDURE takes": "(n INT) SET @seen = n",
+            "FUNCTION collects": f"() RETURNS INT BEGIN UPDATE total SET amount = 1; RETURN {amount}; END",
+        }
+        for name, rest in programs.items():
+            self.given(f"DROP {name.replace(' ', ' IF EXISTS ')}", f"CREATE {name}{rest}")
+        for begin in "BEGIN", "SET autocommit = 0":
+            for sql in (
+                f"SET @seen = {amount}",
+                "SET @seen = 55 * EXISTS (SELECT 1 FROM inbox JOIN total USING (id) WHERE inbox.amount = 55)",
+                "CALL assigns()",
+                "CALL decides()",
+                f"CALL takes({amount})",
+                "SET @seen = collects()",
+            ):
+                with self.subTest(begin=begin, sql=sql):
+                    self.given("UPDATE inbox SET amount = 5")
+                    self.a.script("SET @seen = NULL", begin, "SELECT * FROM inbox")
+                    self.b.run(DEPOSIT)
+                    self.a.run(sql)
+                    self.assertEqual(self.a.value("SELECT @seen"), 55)
+                    self.assertEqual(self.a.value(f"SELECT {amount}"), 5)
+                    deposit = self.waits(self.b, DEPOSIT)
+                    self.a.script("ROLLBACK", "SET autocommit = 1")
+                    deposit.result()
+
+    def test_such_a_subquery_may_read_the_catalogue_and_temporary_tables(self):
+        self.a.script("CREATE TEMPORARY TABLE own (v INT)", "INSERT INTO own VALUES (3)", "SET autocommit = 0")
+        listed = "SELECT COUNT(*) FROM information_schema.tables WHERE table_name = 'inbox'"
+        self.a.run(f"SET @listed = ({listed}), @own = (SELECT v FROM own), @one = (SELECT 1 FROM DUAL)")
+        self.assertEqual(list(self.a.run("SELECT @listed, @own, @one")[0]), [1, 3, 1])
+        self.a.run("DO (SELECT amount FROM inbox UNION SELECT 5 LIMIT 1)")
+        deposit = self.waits(self.b, DEPOSIT)
+        self.a.run("ROLLBACK")
+        deposit.result()
+
 
 class OnMariaDB(Sources, scenario.MariaDB):
     pass

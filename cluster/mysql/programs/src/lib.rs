@@ -24,5 +24,6 @@ pub use body::{Argument, Body, Call, Field, Item, Operation, Signal, Target};
 pub use condition::Condition;
 pub use leaf::{Expression, Leaf, Local};
 pub use machine::Machine;
+pub use reader::locking::has_plain_subquery;
 pub use reader::{check, compile, compile_command, trials};
 pub use trial::Trial;

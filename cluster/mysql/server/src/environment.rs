@@ -2,6 +2,7 @@
 //!
 //! Each of those derives a new environment for its statements. None changes its own, so none has anything to restore.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -9,9 +10,9 @@ use std::time::{Duration, Instant};
 use parking_lot::Mutex;
 use tidegate_mysql_dialect::{Gathered, MysqlError, Surroundings};
 use tidegate_mysql_functions::errors;
-use tidegate_mysql_programs::Body;
+use tidegate_mysql_programs::{Body, has_plain_subquery};
 use tidegate_mysql_schema::program::{Kind, Program};
-use tidegate_mysql_wire::literals::{Slot, variable_key};
+use tidegate_mysql_wire::literals::{Slot, Statement, variable_key};
 
 use super::session::Session;
 use super::transaction::Transaction;
@@ -33,6 +34,8 @@ pub(crate) struct Environment {
     programs: Vec<Arc<Program>>,
     /// A running trigger or function, or a procedure inside one, has a handler for errors.
     handles_errors: bool,
+    /// A running function writes nothing, and so reads as the statement that has called it does.
+    reads_as_caller: bool,
     /// `NOW()` of the statement that this one is a part of.
     now_us: Option<i64>,
     /// The user variables in the column list of a LOAD DATA, which have their values only in its SET.
@@ -111,7 +114,28 @@ impl Environment {
         }
         inner.programs.push(program.clone());
         inner.handles_errors |= inner.within().is_some() && body.handles_errors();
+        inner.reads_as_caller |=
+            program.kind == Kind::Function && !body.uses().iter().any(|it| it.writes);
         Ok(inner)
+    }
+
+    /// Returns the query of an expression of SET, DO or a stored program. Its subqueries read the newest rows and
+    /// keep them, as in InnoDB, because the transaction may write what it computes from them.
+    pub fn expression_query<'s>(
+        &self,
+        query: Cow<'s, Statement>,
+        session: &Session,
+        transaction: &Transaction,
+    ) -> Cow<'s, Statement> {
+        if self.reads_as_caller
+            || !transaction.may_write_concurrently(session)
+            || !has_plain_subquery(&query.shape)
+        {
+            return query;
+        }
+        let mut locking = query.into_owned();
+        locking.shape += " FOR SHARE";
+        Cow::Owned(locking)
     }
 
     pub fn surroundings(&self) -> Option<Arc<Surroundings>> {

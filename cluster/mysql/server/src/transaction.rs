@@ -311,6 +311,15 @@ impl Transaction {
         self.current.is_concurrent && self.is_in_transaction()
     }
 
+    /// Returns true if the next statement belongs to a concurrent transaction that may write.
+    pub(crate) fn may_write_concurrently(&self, session: &Session) -> bool {
+        let is_concurrent = match self.is_in_transaction() {
+            true => self.current.is_concurrent,
+            false => !session.variables().usual().autocommit && session.is_concurrent(),
+        };
+        is_concurrent && !session.only_reads() && !self.is_read_only(session)
+    }
+
     /// Begins the client's transaction that may write.
     async fn begin_at_level(&mut self, session: &Session) -> Result<(), MysqlError> {
         if session.only_reads() {

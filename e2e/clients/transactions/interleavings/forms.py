@@ -220,6 +220,8 @@ def mysql_forms(table: Keyed, mode: Mode) -> Iterator[Statement]:
         yield Statement(feature, LOCK, f"{select} WHERE v <= $n ORDER BY 1, 2 {clause}", grants=grants)
     sql = f"INSERT INTO log (v) SELECT v FROM {name} WHERE {table.keys[0]} FOR UPDATE"
     yield Statement("locking write", WRITE, sql, (Key(name, table.keys[0], is_exclusive=True),))
+    sql = f"SET @seen = (SELECT v FROM {name} WHERE {table.keys[0]})"
+    yield Statement("set", LOCK, sql, (Key(name, table.keys[0], is_exclusive=False),), is_counted=False)
     yield Statement("locked aggregate", LOCK, f"SELECT count(*), max(v) FROM {name} FOR UPDATE")
     grants = (Key(name, table.identity, is_exclusive=True),)
     sql = f"{select} WHERE {table.keys[0]} AND UUID() IS NOT NULL FOR UPDATE"

@@ -1,4 +1,4 @@
-//! In a trigger, the subqueries of an expression take shared locks, as they do in InnoDB.
+//! The subqueries of an expression outside a SELECT take shared locks, as they do in InnoDB.
 
 use tidegate_mysql_wire::literals::Rules;
 use tidegate_mysql_wire::tokens::Tokens;
@@ -8,6 +8,11 @@ pub(super) fn share_subqueries(query: &mut String, rules: Rules) {
     if let Some(end) = end_of_subquery(query, rules) {
         query.insert_str(end, " FOR SHARE");
     }
+}
+
+/// Returns true if a shape has no locking clause, and a subquery of it reads a table.
+pub fn has_plain_subquery(shape: &str) -> bool {
+    end_of_subquery(shape, Rules::default()).is_some()
 }
 
 /// Returns `None` for a query that has a locking clause already.

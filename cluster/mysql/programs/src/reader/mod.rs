@@ -3,7 +3,7 @@
 mod blocks;
 mod declarations;
 mod leaves;
-mod locking;
+pub(crate) mod locking;
 mod signals;
 mod statements;
 

@@ -1,5 +1,7 @@
 //! Carries out the statements that are about the session itself.
 
+use std::borrow::Cow;
+
 use tidegate_engine::Value;
 use tidegate_engine::activity::Scope;
 use tidegate_mysql_dialect::MysqlError;
@@ -78,7 +80,12 @@ impl Execution<'_> {
         if let Some((word, rest)) = statement.shape.split_at_checked(3)
             && word.trim_end().eq_ignore_ascii_case("DO")
         {
-            Box::pin(self.planned(&format!("SELECT {rest}"), &values)).await?;
+            let query = Cow::Owned(Statement {
+                shape: format!("SELECT {rest}"),
+                ..Statement::default()
+            });
+            let query = (self.environment).expression_query(query, self.session, self.transaction);
+            Box::pin(self.planned(&query.shape, &values)).await?;
             return Ok(Answer::NOTHING);
         }
         let is_direct = self.environment.depth() == 0 && !is_expression;

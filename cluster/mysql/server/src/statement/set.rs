@@ -1,5 +1,7 @@
 //! SET: all values are computed first, and then all of them are set or none.
 
+use std::borrow::Cow;
+
 use tidegate_engine::Value;
 use tidegate_engine::functions::convert::from_bytes;
 use tidegate_mysql_dialect::{ColumnKind, MysqlError, wire};
@@ -167,6 +169,11 @@ impl Execution<'_> {
                     .user_variables()
                     .inlined(&statement)
                     .unwrap_or(statement);
+                let statement = self.environment.expression_query(
+                    Cow::Owned(statement),
+                    self.session,
+                    self.transaction,
+                );
                 let values = self.session.values(&statement, own)?;
                 self.wording = statement.wording();
                 self.destination = Destination::Variables;

@@ -1,5 +1,7 @@
 //! Runs leaves, computes expressions, and assigns their values.
 
+use std::borrow::Cow;
+
 use tidegate_engine::Value;
 use tidegate_mysql_dialect::{Column, ColumnKind, MysqlError, wire};
 use tidegate_mysql_programs::{Expression, Local, Machine, Target};
@@ -80,9 +82,9 @@ impl Interpreter<'_> {
             return Ok(value.into());
         }
         let leaf = &expression.leaf;
-        let (value, kind) = self
-            .scalar_leaf(&leaf.statement, &machine.given(leaf))
-            .await?;
+        let query = Cow::Borrowed(&*leaf.statement);
+        let query = (self.environment).expression_query(query, self.session, self.transaction);
+        let (value, kind) = self.scalar_leaf(&query, &machine.given(leaf)).await?;
         Ok(user_value(value, Some(kind)))
     }
 
@@ -98,7 +100,9 @@ impl Interpreter<'_> {
             return Ok(value);
         }
         let (statement, given) = (expression.fitted(to, how), machine.given(&expression.leaf));
-        Ok(self.scalar_leaf(&statement, &given).await?.0)
+        let query = Cow::Owned(statement);
+        let query = (self.environment).expression_query(query, self.session, self.transaction);
+        Ok(self.scalar_leaf(&query, &given).await?.0)
     }
 
     /// Assigns an expression, whose variables are those of `source` if that is given.
