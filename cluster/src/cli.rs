@@ -37,9 +37,9 @@ fn serve(args: ServeArgs) -> Result<Exit, Failure> {
     }
     let threads = to_usize(sizes.workers.value).saturating_add(deadlines::THREADS_MIN);
     capacity::require_threads(threads).map_err(Failure::usage)?;
-    tidegate_cli::govern_memory().map_err(Failure::usage)?;
     stderr::start().map_err(Failure::usage)?;
     telemetry::init(&config.log).map_err(Failure::usage)?;
+    tidegate_cli::govern_memory(config.node.memory).map_err(Failure::usage)?;
     privacy::establish(&mut config);
     for warning in warnings {
         tracing::warn!("{warning}");

@@ -93,17 +93,7 @@ use crate::signals::Signals;
 /// Runs a node until a signal, a fault, or if asked the end of standard input ends it.
 pub async fn run(config: Config, until_stdin_closes: bool) -> Result<(), Error> {
     let mut signals = Signals::new(until_stdin_closes).map_err(Error::Signals)?;
-    let limits = Limits::read();
-    let sizes = Sizes::derive(&config, &limits);
-    let memory = config.node.memory.unwrap_or(limits.memory);
-    tidegate_engine::memory::set_limit(memory);
-    if memory > limits.memory {
-        tracing::warn!(
-            "node.memory exceeds the {} MiB that the system allows ({}), so the kernel may kill this node: set it to \"auto\"",
-            limits.memory >> 20,
-            limits.memory_from
-        );
-    }
+    let sizes = Sizes::derive(&config, &Limits::read());
     for size in sizes.iter() {
         tracing::info!(key = size.key, value = size.value, origin = %size.origin, "sized");
     }

@@ -8,8 +8,8 @@ use tidegate_node::autosize::Limits;
 /// `statfs` gives these types for tmpfs and ramfs.
 const IN_MEMORY: [u32; 2] = [0x0102_1994, 0x8584_58f6];
 
-/// The limits are read once, because a node sizes itself only at startup.
-pub(crate) static LIMITS: LazyLock<Limits> = LazyLock::new(Limits::read);
+/// The CPU quota is read once, because a node sizes its threads only at startup.
+pub(crate) static CPUS: LazyLock<f64> = LazyLock::new(|| Limits::read().cpus);
 
 /// Returns whether a restart of the machine empties a directory.
 pub(crate) fn is_in_memory(dir: &Path) -> bool {

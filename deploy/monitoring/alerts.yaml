@@ -210,7 +210,8 @@ groups:
           runbook: docs/monitoring.md#tidegatemirrordiffered
 
       - alert: TidegateMemoryHigh
-        expr: process_resident_memory_bytes / tidegate_system_memory_bytes > 0.9
+        # Nodes before 0.6.0 do not report the kernel's memory.
+        expr: (process_resident_memory_bytes + tidegate_memory_kernel_bytes or process_resident_memory_bytes) / tidegate_system_memory_bytes > 0.9
         for: 5m
         labels:
           severity: warning

@@ -321,8 +321,16 @@ tests:
       - series: tidegate_system_memory_bytes{job="db", instance="n1"}
         values: 100x15
       - series: process_resident_memory_bytes{job="db", instance="n2"}
-        values: 85x15
+        values: 80x15
+      - series: tidegate_memory_kernel_bytes{job="db", instance="n2"}
+        values: 5x15
       - series: tidegate_system_memory_bytes{job="db", instance="n2"}
+        values: 100x15
+      - series: process_resident_memory_bytes{job="db", instance="n3"}
+        values: 20x15
+      - series: tidegate_memory_kernel_bytes{job="db", instance="n3"}
+        values: 1x4 72x10
+      - series: tidegate_system_memory_bytes{job="db", instance="n3"}
         values: 100x15
     alert_rule_test:
       - alertname: TidegateMemoryHigh
@@ -334,6 +342,10 @@ tests:
           - exp_labels: {severity: warning, job: db, instance: n1}
             exp_annotations:
               summary: n1 uses 95% of its memory
+              runbook: docs/monitoring.md#tidegatememoryhigh
+          - exp_labels: {severity: warning, job: db, instance: n3}
+            exp_annotations:
+              summary: n3 uses 92% of its memory
               runbook: docs/monitoring.md#tidegatememoryhigh
 
   - name: a node uses up its CPU quota

@@ -42,7 +42,7 @@ pub(crate) fn count_thread_out() {
     OWNER.set(None);
 }
 
-/// Sets the memory that this process may use. Until then there is no limit.
+/// Sets the memory that this process may use, also while it runs. Until then there is no limit.
 pub fn set_limit(bytes: u64) {
     let bytes = usize::try_from(bytes).unwrap_or(usize::MAX);
     RESULTS.limit.store(bytes, Ordering::Relaxed);
@@ -65,7 +65,7 @@ pub fn reserved_bytes() -> usize {
     RESULTS.reserved.load(Ordering::Relaxed)
 }
 
-/// A number that grows while results lack memory.
+/// Returns a number that grows while the node lacks memory.
 pub fn shortages() -> u64 {
     RESULTS.shortages.load(Ordering::Relaxed)
 }

@@ -9,13 +9,19 @@ use tokio::net::{TcpListener, TcpStream};
 const BACKLOG: i32 = 1_024;
 /// Pause after a failed accept: without it, running out of files would spin a CPU.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
+/// The kernel takes no further segment of a connection while so many of its bytes are unsent. The rest of a result stays
+/// in the process, where it is counted and can be dropped. Bytes in flight are not limited, so a long link stays full.
+const UNSENT_BYTES_MAX: u32 = 32 << 10;
 
-/// Binds an address, so that a port in use is told before anything starts.
+/// Binds an address, so that a port in use is told before anything starts. Its connections inherit the limit on unsent bytes.
 pub fn bind(address: SocketAddr) -> std::io::Result<TcpListener> {
     let domain = socket2::Domain::for_address(address);
     let socket = socket2::Socket::new(domain, socket2::Type::STREAM, None)?;
     socket.set_reuse_address(true)?;
     socket.set_nonblocking(true)?;
+    if let Err(error) = socket.set_tcp_notsent_lowat(UNSENT_BYTES_MAX) {
+        tracing::info!(%error, %address, "this system has no TCP_NOTSENT_LOWAT: its sockets may keep whole results");
+    }
     socket.bind(&address.into())?;
     socket.listen(BACKLOG)?;
     TcpListener::from_std(socket.into())

@@ -5,6 +5,7 @@ use std::env;
 use std::os::unix::process::CommandExt;
 use std::process::Command;
 
+use tidegate_node::system_memory::Follower;
 use tikv_jemalloc_ctl::{Access, AsName, arenas};
 
 const JEMALLOC_OPTIONS: &str = "_RJEM_MALLOC_CONF";
@@ -18,9 +19,10 @@ const TRIM_THRESHOLD: u64 = 8 << 20;
 /// Nobody else can empty the cache of an idle thread, and a node may have hundreds of them.
 const THREAD_CACHES: &str = "tcache_max:4096,tcache_nslots_small_max:64";
 
-/// Has the node's memory governed by measurement.
-pub fn govern_memory() -> std::io::Result<()> {
-    tidegate_engine::memory::pressure::govern(return_free_pages)
+/// Has the node's memory governed by measurement. `configured` is `node.memory`.
+pub fn govern_memory(configured: Option<u64>) -> std::io::Result<()> {
+    let system = Follower::new(configured);
+    tidegate_engine::memory::pressure::govern(return_free_pages, move || system.follow())
 }
 
 /// An arena returns its free pages when their delay becomes zero. One that was never used has no such setting.

@@ -10,6 +10,7 @@ use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 
 use crate::config::Config;
+use crate::system_memory::Sources;
 
 const MIB: u64 = 1 << 20;
 
@@ -59,10 +60,8 @@ pub struct Sizes {
 impl Limits {
     /// Asks the kernel.
     pub fn read() -> Self {
-        let cgroups = std::fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
-        let meminfo = std::fs::read_to_string("/proc/meminfo").unwrap_or_default();
         let cpus = std::thread::available_parallelism().map_or(1, usize::from);
-        Self::from_system(Path::new("/sys/fs/cgroup"), &cgroups, &meminfo, cpus)
+        Self::from_system(&own_cgroup_dirs(), &meminfo(), cpus)
     }
 
     /// The same with what the operator sets.
@@ -77,37 +76,26 @@ impl Limits {
         limits
     }
 
-    /// The same from given texts: `/proc/self/cgroup`, `/proc/meminfo`, and the CPUs the
-    /// scheduler lets this process use.
-    pub fn from_system(mount: &Path, cgroups: &str, meminfo: &str, cpus: usize) -> Self {
+    /// Reads the limits of these cgroups. `meminfo` is the text of `/proc/meminfo`, and `cpus` is the number of CPUs
+    /// that the scheduler lets this process use.
+    fn from_system(dirs: &[PathBuf], meminfo: &str, cpus: usize) -> Self {
+        let sources = Sources::open(dirs, meminfo);
+        let memory = sources.read().unwrap_or_else(|_| sources.of_machine());
         let mut limits = Self {
             cpus: cpus as f64,
             cpus_from: "the CPUs this process may use".into(),
-            memory: total_memory(meminfo).unwrap_or(1 << 30),
-            memory_from: "the machine's memory".into(),
+            memory: memory.limit,
+            memory_from: memory.origin.into(),
         };
-        for dir in cgroup_dirs(mount, cgroups) {
-            limits.lower_by(&dir);
-        }
-        limits
-    }
-
-    fn lower_by(&mut self, dir: &Path) {
-        if let Some(cpus) = cpu_quota(dir)
-            && cpus < self.cpus
-        {
-            self.cpus = cpus;
-            self.cpus_from = format!("the CPU quota of {}", dir.display());
-        }
-        let memory = ["memory.max", "memory.high", "memory.limit_in_bytes"];
-        for file in memory {
-            if let Some(bytes) = number(&dir.join(file))
-                && bytes < self.memory
+        for dir in dirs {
+            if let Some(cpus) = cpu_quota(dir)
+                && cpus < limits.cpus
             {
-                self.memory = bytes;
-                self.memory_from = dir.join(file).display().to_string();
+                limits.cpus = cpus;
+                limits.cpus_from = format!("the CPU quota of {}", dir.display());
             }
         }
+        limits
     }
 }
 
@@ -203,14 +191,21 @@ impl Sizes {
 
 /// Returns the number of threads that the cgroups of this process allow.
 pub(crate) fn tasks_max() -> u64 {
-    let cgroups = std::fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
-    tasks_max_in(Path::new("/sys/fs/cgroup"), &cgroups)
+    tasks_max_in(&own_cgroup_dirs())
 }
 
-fn tasks_max_in(mount: &Path, cgroups: &str) -> u64 {
-    let dirs = cgroup_dirs(mount, cgroups);
+fn tasks_max_in(dirs: &[PathBuf]) -> u64 {
     let limits = dirs.iter().filter_map(|dir| number(&dir.join("pids.max")));
     limits.min().unwrap_or(u64::MAX)
+}
+
+pub(crate) fn meminfo() -> String {
+    std::fs::read_to_string("/proc/meminfo").unwrap_or_default()
+}
+
+pub(crate) fn own_cgroup_dirs() -> Vec<PathBuf> {
+    let cgroups = std::fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
+    cgroup_dirs(Path::new("/sys/fs/cgroup"), &cgroups)
 }
 
 /// The directories of this process's cgroups and all their parents. In a container the path
@@ -280,12 +275,6 @@ fn number(path: &Path) -> Option<u64> {
     std::fs::read_to_string(path).ok()?.trim().parse().ok()
 }
 
-fn total_memory(meminfo: &str) -> Option<u64> {
-    let line = meminfo.lines().find(|line| line.starts_with("MemTotal:"))?;
-    let kib: u64 = line.split_whitespace().nth(1)?.parse().ok()?;
-    Some(kib << 10)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -323,9 +312,10 @@ mod tests {
             ("pids/app/pids.max", "300\n"),
         ];
         write(mount.path(), &files);
-        assert_eq!(tasks_max_in(mount.path(), "0::/pod/app"), 1024);
-        assert_eq!(tasks_max_in(mount.path(), "8:pids:/app"), 300);
-        assert_eq!(tasks_max_in(mount.path(), "0::/"), u64::MAX);
+        let tasks_max = |cgroups| tasks_max_in(&cgroup_dirs(mount.path(), cgroups));
+        assert_eq!(tasks_max("0::/pod/app"), 1024);
+        assert_eq!(tasks_max("8:pids:/app"), 300);
+        assert_eq!(tasks_max("0::/"), u64::MAX);
     }
 
     #[test]
@@ -340,7 +330,7 @@ mod tests {
                 ("a/b/memory.max", "max\n"),
             ],
         );
-        let limits = Limits::from_system(dir.path(), "0::/a/b\n", MEMINFO, 8);
+        let limits = Limits::from_system(&cgroup_dirs(dir.path(), "0::/a/b\n"), MEMINFO, 8);
         assert_eq!((limits.cpus, limits.memory), (4.0, 1 << 30));
         assert!(limits.memory_from.ends_with("a/memory.max"));
     }
@@ -357,7 +347,7 @@ mod tests {
             ],
         );
         let cgroups = "5:cpu,cpuacct:/x\n4:memory:/x\n3:pids:/x\n";
-        let limits = Limits::from_system(dir.path(), cgroups, MEMINFO, 8);
+        let limits = Limits::from_system(&cgroup_dirs(dir.path(), cgroups), MEMINFO, 8);
         assert_eq!((limits.cpus, limits.memory), (1.5, 256 << 20));
     }
 
@@ -371,7 +361,8 @@ mod tests {
                 ("cpu,cpuacct/x/cpu.cfs_period_us", "100000\n"),
             ],
         );
-        let limits = Limits::from_system(dir.path(), "5:cpuacct,cpu:/x\n", MEMINFO, 8);
+        let limits =
+            Limits::from_system(&cgroup_dirs(dir.path(), "5:cpuacct,cpu:/x\n"), MEMINFO, 8);
         assert_eq!(limits.cpus, 1.5);
     }
 
@@ -382,9 +373,9 @@ mod tests {
             dir.path(),
             &[("memory.max", "536870912\n"), ("cpu.max", "max 100000\n")],
         );
-        let limits = Limits::from_system(dir.path(), "0::/docker/abc\n", MEMINFO, 3);
+        let limits = Limits::from_system(&cgroup_dirs(dir.path(), "0::/docker/abc\n"), MEMINFO, 3);
         assert_eq!((limits.cpus, limits.memory), (3.0, 512 << 20));
-        let nothing = Limits::from_system(Path::new("/nonexistent"), "", MEMINFO, 3);
+        let nothing = Limits::from_system(&cgroup_dirs(Path::new("/nonexistent"), ""), MEMINFO, 3);
         assert_eq!(nothing.memory, 16 << 30);
     }
 

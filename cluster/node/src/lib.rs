@@ -2,7 +2,7 @@
 //!
 //! | module | contents |
 //! |---|---|
-//! | [`config`], [`autosize`], [`capacity`], [`options`], [`scratch`] | configuration, and limits derived from the machine |
+//! | [`config`], [`autosize`], [`capacity`], [`options`], [`scratch`], [`system_memory`] | configuration, and limits derived from the machine |
 //! | [`identity`], [`history`], [`seen`] | this node's cluster and epochs, and what its peers last reported |
 //! | [`mounted`], [`unfinished`] | the open database, and the marker of an incomplete restore or import |
 //! | [`status`], [`underway`] | the node's status and readiness checks, and the progress of its copies |
@@ -38,6 +38,7 @@ pub mod scratch;
 pub mod seen;
 pub mod status;
 pub mod stderr;
+pub mod system_memory;
 pub mod tasks;
 pub mod threads;
 pub mod underway;

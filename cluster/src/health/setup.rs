@@ -10,12 +10,12 @@ use tidegate_engine::clock;
 use tidegate_engine::store::Synchronous;
 use tidegate_node::bodies::setup::Setup;
 use tidegate_node::bodies::status::Status;
-use tidegate_node::capacity;
+use tidegate_node::{capacity, system_memory};
 
 use super::query::Query;
 use super::{Health, archive, past};
 use crate::agreement;
-use crate::machine::{self, LIMITS};
+use crate::machine::{self, CPUS};
 use crate::scrub::Figures;
 
 impl Health {
@@ -84,8 +84,8 @@ fn settings(node: &Databases, scrubs: &Figures) -> Setup {
         awaits_first_scrub: scrubs.awaits_first || !is_surveyed,
         largest_named_bytes: sizes.max().unwrap_or(0),
         memory_bytes: config.node.memory,
-        system_memory_bytes: LIMITS.memory,
-        system_cpus: LIMITS.cpus,
+        system_memory_bytes: system_memory::limit_bytes(),
+        system_cpus: *CPUS,
         data_in_memory: machine::is_in_memory(&config.node.data_dir),
         digests: digests
             .map(|(key, digest)| (key.to_owned(), digest))

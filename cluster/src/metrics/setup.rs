@@ -6,7 +6,7 @@ use tidegate_databases::Databases;
 
 use super::out::Out;
 use crate::agreement;
-use crate::machine::{self, LIMITS};
+use crate::machine::{self, CPUS};
 
 /// These facts do not change while the node runs.
 #[derive(Debug, Clone)]
@@ -36,8 +36,6 @@ impl Setup {
             f64::from(u8::from(self.is_in_memory)),
         )?;
         let help = "CPUs that the cgroup or the machine allows";
-        out.gauge("system_cpus", help, LIMITS.cpus)?;
-        let help = "Memory that the cgroup or the machine allows";
-        out.gauge("system_memory_bytes", help, LIMITS.memory as f64)
+        out.gauge("system_cpus", help, *CPUS)
     }
 }

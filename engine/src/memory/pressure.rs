@@ -1,4 +1,4 @@
-//! Compares what the process holds with its limit (ADR 452).
+//! Compares what the process holds, with the kernel's memory for it, against its limit (ADR 452).
 //!
 //! | Share of the limit | What happens above it |
 //! |---|---|
@@ -6,9 +6,9 @@
 //! | 1/2 | The allocator returns free pages, and all caches [shrink](is_tight) |
 //! | 5/8 | Idle databases [close](excess_bytes) |
 //! | 3/4 | Large work runs one piece at a time, see `claims` |
-//! | 7/8 | No claim is granted, no result grows, and large statements are stopped |
+//! | 7/8 | No claim is granted, no result grows, large statements are stopped, and stalled clients are dropped |
 //!
-//! The last eighth is for the program's code, the kernel's buffers and small requests.
+//! The last eighth is for the program's code, small requests, and what grows between two measurements.
 
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
@@ -16,7 +16,7 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
-use super::usage::resident_bytes;
+use super::usage::{resident_bytes, set_kernel_bytes};
 
 /// Memory is measured this often while no large work asks.
 const PERIOD: Duration = Duration::from_millis(100);
@@ -54,8 +54,12 @@ impl Drop for Expected {
 }
 
 /// Begins to govern this process. `return_pages` has its allocator give all free pages back to the system. Without
-/// that, freed memory would look like pressure for ever.
-pub fn govern(return_pages: fn()) -> std::io::Result<()> {
+/// that, freed memory would look like pressure for ever. `ask_system` is called at once and then periodically. It may set
+/// a new limit, and returns the bytes of the kernel that count against the limit.
+pub fn govern(
+    return_pages: fn(),
+    ask_system: impl Fn() -> usize + Send + 'static,
+) -> std::io::Result<()> {
     let allocator = Allocator {
         return_pages,
         returned: Instant::now(),
@@ -63,11 +67,16 @@ pub fn govern(return_pages: fn()) -> std::io::Result<()> {
     if ALLOCATOR.set(Mutex::new(allocator)).is_err() {
         return Ok(());
     }
-    let watch = || {
+    set_kernel_bytes(ask_system());
+    let watch = move || {
         loop {
             std::thread::sleep(PERIOD);
             return_free_pages(IDLE_RETURN_EVERY);
-            measure(0);
+            set_kernel_bytes(ask_system());
+            // Sockets and a lowered limit can fill the node although no work asks for memory.
+            if measure(0) > limit().map_or(usize::MAX, ceiling) {
+                super::note_shortage();
+            }
         }
     };
     let thread = std::thread::Builder::new().name("memory".into());

@@ -3,6 +3,7 @@
 use std::fs::File;
 use std::os::unix::fs::FileExt;
 use std::sync::LazyLock;
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::time::Duration;
 
 use nix::sys::resource::{UsageWho, getrusage};
@@ -43,6 +44,9 @@ static PAGE_BYTES: LazyLock<usize> = LazyLock::new(|| {
     found.map_or(4_096, |[_, size]| *size)
 });
 
+/// The memory of the kernel that counts against the limit of this process, such as that of its sockets.
+static KERNEL_BYTES: AtomicUsize = AtomicUsize::new(0);
+
 /// What the calling thread has used since it began.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct ThreadUsage {
@@ -72,8 +76,12 @@ impl ThreadUsage {
     }
 }
 
-/// Resident memory of this process without mapped files, which the kernel can take back. Zero
-/// without `/proc`.
+pub(super) fn set_kernel_bytes(bytes: usize) {
+    KERNEL_BYTES.store(bytes, Relaxed);
+}
+
+/// Returns the resident memory of this process, and what the kernel last held for it. Mapped files are left out, because
+/// the kernel can take them back. The part of the process is zero without `/proc`.
 pub(crate) fn resident_bytes() -> usize {
     static STATM: LazyLock<Option<File>> = LazyLock::new(|| File::open("/proc/self/statm").ok());
     let pages = || {
@@ -84,5 +92,5 @@ pub(crate) fn resident_bytes() -> usize {
         let (resident, of_files) = (fields.next()?.ok()?, fields.next()?.ok()?);
         resident.checked_sub(of_files)
     };
-    pages().unwrap_or(0) * *PAGE_BYTES
+    pages().unwrap_or(0) * *PAGE_BYTES + KERNEL_BYTES.load(Relaxed)
 }

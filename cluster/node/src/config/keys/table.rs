@@ -26,7 +26,7 @@ pub const KEYS: &[Key] = &[
         Kind::AutoBytes,
         "\"auto\"",
         "Memory budget from which caches and limits are derived; results and running statements are kept within \
-         it. Auto: the smaller of the cgroup's limit and the machine's memory.",
+         it. Auto: the smaller of the cgroup's limit and the machine's memory, also after that limit has changed.",
     ),
     node(
         "node.cpus",
