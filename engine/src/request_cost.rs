@@ -51,13 +51,18 @@ impl From<Claim> for Admission {
 
 /// Waits until work of this cost may run. A session that may hold locks tries [`admit_now`] first.
 pub async fn admit(bytes: usize, may_hold_locks: bool) -> Result<Admission> {
+    admit_beside(0, bytes, may_hold_locks).await
+}
+
+/// Does the same for a request that holds `present` bytes already, which decide with its cost whether it can ever run.
+pub async fn admit_beside(present: usize, bytes: usize, may_hold_locks: bool) -> Result<Admission> {
     if bytes <= UNCLAIMED_BYTES {
         return Ok(Admission::default());
     }
     if may_hold_locks && let Ok(admission) = admit_now(bytes) {
         return Ok(admission);
     }
-    Ok(Box::pin(claims::claim(bytes)).await?.into())
+    Ok(Box::pin(claims::claim_beside(present, bytes)).await?.into())
 }
 
 /// Admits work for which the holders of claims may be waiting. One such piece of work at a time may use the eighth of
@@ -98,10 +103,15 @@ pub fn arriving_bytes_max() -> usize {
 
 /// Returns the cost of running a statement with these parameters, without that of its text.
 pub fn of_values(positional: &[Value], named: &[(String, Value)]) -> usize {
+    size_of_values(positional, named) * VALUE_COPIES
+}
+
+/// Returns the bytes of the parameters themselves.
+pub fn size_of_values(positional: &[Value], named: &[(String, Value)]) -> usize {
     let values = positional
         .iter()
         .chain(named.iter().map(|(_, value)| value));
-    values.map(Value::size_bytes).sum::<usize>() * VALUE_COPIES
+    values.map(Value::size_bytes).sum()
 }
 
 /// Guesses the cost of a text from its length, as if it were an INSERT of a dump. The guess always fits an idle node.

@@ -8,6 +8,7 @@ use std::task::{Context, Poll, Waker};
 
 use axum::body::{Body, Bytes};
 use parking_lot::Mutex;
+use tidegate_engine::memory::claims::kept::{Kept, Total};
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
@@ -15,6 +16,9 @@ use crate::counts::COUNTS;
 
 /// With so many bytes waiting, a subscriber leaves the shared reader and goes on at its own pace.
 const FULL_BYTES: usize = 2 << 20;
+
+/// The events that wait for all subscribers. Those that several share count for each.
+pub(crate) static WAITING: Total = Total::new();
 
 /// Every piece in it is a whole number of events.
 #[derive(Default)]
@@ -25,12 +29,25 @@ pub(crate) struct Outbox {
     pub(crate) gone: CancellationToken,
 }
 
-#[derive(Default)]
 struct Queue {
     pieces: VecDeque<Bytes>,
-    bytes: usize,
+    /// It covers the pieces, and the one that the connection is sending.
+    memory: Kept,
+    sending_bytes: usize,
     is_closed: bool,
     body: Option<Waker>,
+}
+
+impl Default for Queue {
+    fn default() -> Self {
+        Self {
+            pieces: VecDeque::new(),
+            memory: WAITING.holder(),
+            sending_bytes: 0,
+            is_closed: false,
+            body: None,
+        }
+    }
 }
 
 impl Outbox {
@@ -54,7 +71,9 @@ impl Outbox {
     }
 
     pub(crate) fn is_full(&self) -> bool {
-        self.queue.lock().bytes >= FULL_BYTES
+        let queue = self.queue.lock();
+        queue.memory.bytes() - queue.sending_bytes >= FULL_BYTES
+            || queue.memory.bytes() > 0 && !WAITING.has_room(0)
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -74,7 +93,8 @@ impl Outbox {
             return;
         }
         for piece in pieces {
-            queue.bytes += piece.len();
+            let bytes = queue.memory.bytes() + piece.len();
+            queue.memory.resize(bytes);
             queue.pieces.push_back(piece);
         }
         queue.is_closed = is_last;
@@ -87,6 +107,8 @@ impl Outbox {
 
     fn take(&self, context: &Context<'_>) -> Poll<Option<Bytes>> {
         let mut queue = self.queue.lock();
+        let bytes = queue.memory.bytes() - std::mem::take(&mut queue.sending_bytes);
+        queue.memory.resize(bytes);
         let Some(piece) = queue.pieces.pop_front() else {
             queue.body = Some(context.waker().clone());
             return match queue.is_closed {
@@ -94,7 +116,7 @@ impl Outbox {
                 false => Poll::Pending,
             };
         };
-        queue.bytes -= piece.len();
+        queue.sending_bytes = piece.len();
         if queue.pieces.is_empty() {
             self.emptied.notify_one();
         }

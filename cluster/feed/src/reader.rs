@@ -12,6 +12,7 @@ use tidegate_node::blocking::blocking;
 use tokio::sync::Semaphore;
 
 use crate::blocks::Blocks;
+use crate::outbox::WAITING;
 use crate::position::{Position, short_nonce};
 
 /// Reads at a time for subscribers that start or catch up, however many there are.
@@ -19,6 +20,8 @@ const OWN_READS_MAX: usize = 1;
 /// A read that lacks memory is repeated for longer than a client that has stopped reading may keep it.
 const RETRY_MAX: Duration = Duration::from_secs(15);
 const MEMORY_WAIT: Duration = Duration::from_millis(250);
+const NO_ROOM: &str = "this node has no memory for more events while other subscribers have not read theirs: subscribe \
+                       again, or raise the node's memory (node.memory)";
 
 /// Keeps the database open: drop it when the engine closes.
 pub(crate) struct Reader {
@@ -47,9 +50,10 @@ impl Reader {
         loop {
             let work = work.clone();
             let turn = self.own_reads.acquire().await;
-            let outcome = self
-                .read(move |view, position| (*work)(view, position))
-                .await;
+            let outcome = match WAITING.has_room(0) {
+                true => (self.read(move |view, position| (*work)(view, position))).await,
+                false => Err(Error::Overloaded(NO_ROOM.to_owned())),
+            };
             drop(turn);
             let lacks_memory = matches!(outcome, Err(Error::Overloaded(_)));
             if !lacks_memory || began.elapsed() > RETRY_MAX {

@@ -38,7 +38,7 @@ pub(crate) async fn claim_to_decode(json: &[u8]) -> Result<Admission, WireError>
     }
     let bytes = aside(json.len() / SCAN_SPEEDUP, || request_cost::of_json(json));
     // The stream is not known yet, and may hold locks.
-    Ok(request_cost::admit(bytes, true).await?)
+    Ok(request_cost::admit_beside(json.len(), bytes, true).await?)
 }
 
 /// Waits until the process has room for a body of this length, and for the decoded copy without which none is served.
@@ -107,7 +107,12 @@ impl BodyBudget {
 
     /// Counts bytes that have arrived and are kept for a while.
     pub fn hold(&self, bytes: usize) -> Result<Held, WireError> {
-        self.take((bytes as u64).div_ceil(UNIT), bytes)
+        self.hold_part(bytes, bytes)
+    }
+
+    /// Does the same for a part of a request that has at least `request_bytes`.
+    pub fn hold_part(&self, bytes: usize, request_bytes: usize) -> Result<Held, WireError> {
+        self.take((bytes as u64).div_ceil(UNIT), request_bytes)
     }
 
     /// Counts a body of this length that is about to arrive.
@@ -204,6 +209,14 @@ impl BodyBudget {
     }
 
     fn take(&self, units: u64, request_bytes: usize) -> Result<Held, WireError> {
+        if request_bytes as u64 > self.all_max {
+            let message = format!(
+                "the request is larger than the {} bytes of memory for all requests: send less at a time, or raise \
+                 http.request_memory and the node's memory (node.memory). Nothing was run",
+                self.all_max
+            );
+            return Err(WireError::new(ErrorCode::TooLarge, message));
+        }
         let units = u32::try_from(units).unwrap_or(u32::MAX);
         let take = |budget: &Arc<Semaphore>| {
             budget.clone().try_acquire_many_owned(units).map_err(|_| {
@@ -295,6 +308,19 @@ mod tests {
         assert!(budget.hold(33 << 10).is_err());
         let _small = [budget.hold(32 << 10), budget.hold(32 << 10)].map(|it| it.expect("fits"));
         assert!(budget.hold(1).is_err());
+    }
+
+    #[test]
+    fn a_request_that_exceeds_the_whole_budget_is_not_asked_to_retry() {
+        let budget = BodyBudget::new(1 << 20, 2 << 20, Duration::ZERO);
+        let _first = budget.hold(1 << 20).expect("fits");
+        let status = |request_bytes| {
+            budget
+                .hold_part(1 << 19, request_bytes)
+                .err()
+                .map(|it| it.status())
+        };
+        assert_eq!([1 << 19, 3 << 19].map(status), [Some(503), Some(413)]);
     }
 
     #[tokio::test]

@@ -3,7 +3,7 @@
 use axum::Router;
 use axum::http::{HeaderValue, header};
 use tidegate_engine::ErrorCode;
-use tidegate_node::capacity::EXHAUSTED;
+use tidegate_node::capacity::exhausted;
 
 use crate::error::WireError;
 use crate::reply::error_reply;
@@ -19,7 +19,9 @@ impl Excess {
     pub fn for_log(self) -> &'static str {
         match self {
             Self::Address => "exceeded the connection limit for its address",
-            Self::Descriptors => "exceeded what the limit of open files leaves for clients",
+            Self::Descriptors => {
+                "exceeded what memory and the limit of open files leave for clients"
+            }
         }
     }
 
@@ -27,7 +29,7 @@ impl Excess {
     pub fn router(self) -> Router {
         let limit = match self {
             Self::Address => "from this address (http.connections_per_address_max)".to_owned(),
-            Self::Descriptors => format!("({EXHAUSTED})"),
+            Self::Descriptors => format!("({})", exhausted()),
         };
         let message =
             format!("too many connections {limit}: reuse them, or close some. Nothing was run");

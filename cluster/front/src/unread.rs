@@ -3,6 +3,8 @@
 //! hyper closes such a connection unless the rest has arrived already, and its reply does not say so: the client's next
 //! request fails. So a short rest is read and thrown away, and the reply to any other says `Connection: close`. That one
 //! is read behind the reply: many clients look for an answer only when they have sent all, and a reset would take it away.
+//!
+//! A connection keeps the buffer into which it has read a long body. While memory is short, it is closed behind the reply.
 
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
@@ -14,6 +16,7 @@ use axum::http::{HeaderValue, header};
 use axum::response::Response;
 use http_body_util::BodyExt;
 use hyper::body::{Body as HttpBody, Frame, Incoming, SizeHint};
+use tidegate_node::capacity;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
@@ -23,12 +26,15 @@ const WAIT_MAX: Duration = Duration::from_millis(250);
 /// Behind the reply: the longest silence, and the time for all of it.
 const SILENCE_MAX: Duration = Duration::from_secs(1);
 const LINGER_MAX: Duration = Duration::from_secs(5);
+/// A body of at most this size fits into the buffer that every connection has.
+const BUFFERED_BYTES: u64 = 8 << 10;
 
 /// What a handler leaves of a body.
 pub struct Unread {
     rest: oneshot::Receiver<Incoming>,
     /// The client sends nothing before it is asked to, and reading would ask it.
     is_held_back: bool,
+    grows_buffer: bool,
 }
 
 /// A body that goes back when it is dropped before its end.
@@ -39,14 +45,23 @@ impl Unread {
     pub fn lend(request: Request<Incoming>) -> (Request, Self) {
         let (back, rest) = oneshot::channel();
         let is_held_back = request.headers().contains_key(header::EXPECT);
+        let length = request.body().size_hint().exact();
+        let unread = Self {
+            rest,
+            is_held_back,
+            grows_buffer: length.is_none_or(|bytes| bytes > BUFFERED_BYTES),
+        };
         let request = request.map(|body| Body::new(Lent(Some((body, back)))));
-        (request, Self { rest, is_held_back })
+        (request, unread)
     }
 
     /// The handler's reply, once it is known whether the connection goes on.
-    pub async fn settle(mut self, mut reply: Response) -> Response {
+    pub async fn settle(mut self, reply: Response) -> Response {
         let Ok(mut rest) = self.rest.try_recv() else {
-            return reply;
+            return match self.grows_buffer && !capacity::connections_may_grow() {
+                true => as_last(reply),
+                false => reply,
+            };
         };
         if !self.is_held_back {
             let is_short = rest
@@ -58,10 +73,15 @@ impl Unread {
             }
             tokio::spawn(async move { timeout(LINGER_MAX, skip(&mut rest)).await });
         }
-        let said = reply.headers_mut().entry(header::CONNECTION);
-        said.or_insert(HeaderValue::from_static("close"));
-        reply
+        as_last(reply)
     }
+}
+
+/// Has the connection close behind this reply.
+fn as_last(mut reply: Response) -> Response {
+    let said = reply.headers_mut().entry(header::CONNECTION);
+    said.or_insert(HeaderValue::from_static("close"));
+    reply
 }
 
 /// True when it was read to its end.

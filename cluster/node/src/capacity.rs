@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Once, OnceLock};
 
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
+use tidegate_engine::memory::claims::kept::{Kept, Total};
 
 use crate::autosize::{self, Limits, Sizes};
 use crate::config::Config;
@@ -30,12 +31,13 @@ const DATABASES_MAX: usize = 768;
 /// A node has an automatic unit for each so many bytes of its memory.
 const MEMORY_PER_DATABASE: u64 = 32 << 20;
 
-/// The reason that a refused client is given.
-pub const EXHAUSTED: &str = "the node has reached its limit of open files; raise `ulimit -Hn`";
+/// An idle connection takes about this much.
+const CONNECTION_BYTES: usize = 32 << 10;
 
 static BUDGET: OnceLock<Budget> = OnceLock::new();
 static HAS_DATABASES: Once = Once::new();
 static CONNECTIONS: AtomicUsize = AtomicUsize::new(0);
+static CONNECTION_MEMORY: Total = Total::new();
 
 /// What the system allows, and what the configuration asks for.
 #[derive(Debug, Clone, Copy)]
@@ -50,16 +52,20 @@ struct Budget {
     workers: usize,
 }
 
-/// The descriptor of one client connection. It returns to the budget when it is dropped.
-pub struct Descriptor(());
+/// The descriptor of one client connection, with its memory. Both return to their budgets when it is dropped.
+pub struct Descriptor {
+    _memory: Kept,
+}
 
 impl Descriptor {
-    /// Takes one, unless only the reserve is left.
+    /// Takes one, unless only the reserve is left or the node has no memory for another connection.
     pub fn take() -> Option<Self> {
-        let fitting = |it: &Budget| it.for_connections(HAS_DATABASES.is_completed());
-        let max = BUDGET.get().map_or(usize::MAX, fitting);
-        let (others, taken) = (CONNECTIONS.fetch_add(1, Ordering::Relaxed), Self(()));
-        (others < max).then_some(taken)
+        let _memory = CONNECTION_MEMORY.try_keep(CONNECTION_BYTES)?;
+        let (others, taken) = (
+            CONNECTIONS.fetch_add(1, Ordering::Relaxed),
+            Self { _memory },
+        );
+        (others < connections_max()).then_some(taken)
     }
 }
 
@@ -67,6 +73,25 @@ impl Drop for Descriptor {
     fn drop(&mut self) {
         CONNECTIONS.fetch_sub(1, Ordering::Relaxed);
     }
+}
+
+/// Returns the reason for a client that has just been refused a [`Descriptor`].
+pub fn exhausted() -> &'static str {
+    // Connections may have ended since the refusal.
+    match CONNECTIONS.load(Ordering::Relaxed) >= connections_max() / 8 * 7 {
+        true => "the node has reached its limit of open files; raise `ulimit -Hn`",
+        false => "the node has no memory for another connection; raise node.memory",
+    }
+}
+
+/// Returns whether the node has memory for connections to grow.
+pub fn connections_may_grow() -> bool {
+    CONNECTION_MEMORY.has_room(0)
+}
+
+fn connections_max() -> usize {
+    let fitting = |it: &Budget| it.for_connections(HAS_DATABASES.is_completed());
+    BUDGET.get().map_or(usize::MAX, fitting)
 }
 
 /// Raises the soft limits of the process, and warns if the configured maxima do not fit them. `open_max` is

@@ -18,6 +18,8 @@ pub(super) struct Cost<'a> {
     text: usize,
     values: usize,
     changes: usize,
+    /// The bytes of all parameters and large texts, which are in memory already.
+    present: usize,
     /// The addresses of the texts that were scanned. Each step of a batch may name the same stored one.
     scanned: BTreeSet<usize>,
 }
@@ -28,19 +30,23 @@ impl Stream {
         &mut self,
         add: impl FnOnce(&mut Cost<'_>),
     ) -> Result<Admission, WireError> {
-        let bytes = {
+        let (present, bytes) = {
             let mut cost = Cost {
                 stream: self,
                 text: 0,
                 values: 0,
                 changes: 0,
+                present: 0,
                 scanned: BTreeSet::new(),
             };
             add(&mut cost);
-            cost.text + cost.values + cost.changes * CHANGE_BYTES
+            (
+                cost.present,
+                cost.text + cost.values + cost.changes * CHANGE_BYTES,
+            )
         };
         let may_hold_locks = !self.is_autocommit();
-        Ok(request_cost::admit(bytes, may_hold_locks).await?)
+        Ok(request_cost::admit_beside(present, bytes, may_hold_locks).await?)
     }
 }
 
@@ -71,6 +77,7 @@ impl Cost<'_> {
         self.sql(&statement.sql);
         let values = request_cost::of_values(&statement.args, &statement.named_args);
         self.values = self.values.max(values);
+        self.present += request_cost::size_of_values(&statement.args, &statement.named_args);
     }
 
     fn sql(&mut self, sql: &Sql) {
@@ -83,6 +90,7 @@ impl Cost<'_> {
     fn scan(&mut self, text: &str) {
         if text.len() > UNSCANNED_BYTES && self.scanned.insert(text.as_ptr().addr()) {
             self.text = self.text.max(request_cost::of_sql(text));
+            self.present += text.len();
         }
     }
 }

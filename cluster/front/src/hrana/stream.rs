@@ -11,7 +11,8 @@ use tidegate_access::auth::Who;
 use tidegate_engine::ErrorCode;
 use tidegate_engine::activity::{Activity, Client, Protocol};
 use tidegate_engine::locking::Isolation;
-use tidegate_engine::memory::{Reservation, UNCOUNTED_BYTES, claims};
+use tidegate_engine::memory::claims::kept::{Kept, Total};
+use tidegate_engine::memory::{Reservation, UNCOUNTED_BYTES};
 use tidegate_engine::result::{Described, Params, ResultSet};
 use tidegate_engine::session::SessionState;
 use tidegate_engine::{Freshness, Rights, Seq, Value};
@@ -33,12 +34,20 @@ use crate::session::{Session, Settings, begins_with};
 const STORED_SQL_MAX: usize = 1_024;
 /// Most bytes of them.
 const STORED_SQL_BYTES_MAX: usize = 16 << 20;
+/// A stream stores this much even while the node's total is ample, because clients that cache texts expect no refusal.
+const STORED_SQL_MODEST_BYTES: usize = 512 << 10;
+/// A stored text takes this much beside its bytes.
+const TEXT_BYTES: usize = 64;
+
+/// The texts of all streams and WebSockets.
+static STORED_SQL: Total = Total::new();
 
 /// Texts stored by number.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct StoredSql {
     texts: HashMap<i32, Arc<str>>,
     bytes: usize,
+    memory: Kept,
 }
 
 /// One client's line of requests.
@@ -121,8 +130,15 @@ impl Reply {
     }
 }
 
-/// So much is stored even while memory is short, because clients that cache texts do not expect a refusal.
-const STORED_SQL_UNCLAIMED_BYTES: usize = 512 << 10;
+impl Default for StoredSql {
+    fn default() -> Self {
+        Self {
+            texts: HashMap::new(),
+            bytes: 0,
+            memory: STORED_SQL.holder(),
+        }
+    }
+}
 
 impl StoredSql {
     /// Stores a text; a number in use is replaced.
@@ -137,12 +153,17 @@ impl StoredSql {
                 ),
             ));
         }
-        // Many small texts must not fill the node either.
-        if self.bytes > STORED_SQL_UNCLAIMED_BYTES {
-            drop(claims::try_claim(2 * claims::UNCLAIMED_BYTES)?);
+        let is_excessive = self.bytes > STORED_SQL_MODEST_BYTES && STORED_SQL.is_ample();
+        if is_excessive || !STORED_SQL.has_room(sql.len()) {
+            return Err(WireError::new(
+                ErrorCode::Overloaded,
+                "this node has no memory for more stored SQL: send the text with its statement, close texts and \
+                 streams that are no longer needed, or raise the node's memory (node.memory)",
+            ));
         }
         self.bytes += sql.len();
         self.texts.insert(id, sql.into());
+        self.count();
         Ok(())
     }
 
@@ -150,7 +171,17 @@ impl StoredSql {
     pub fn close(&mut self, id: i32) {
         if let Some(sql) = self.texts.remove(&id) {
             self.bytes -= sql.len();
+            self.count();
         }
+    }
+
+    /// Returns the memory that the texts take.
+    pub(super) fn kept_bytes(&self) -> usize {
+        self.memory.bytes()
+    }
+
+    fn count(&mut self) {
+        (self.memory).resize(self.bytes + self.texts.capacity() * TEXT_BYTES);
     }
 
     /// Like [`Self::resolve`], without the cost of an error.

@@ -5,8 +5,9 @@
 //! stream, which rolls its transaction back. A stream that held nothing is not missed: a client that comes with its
 //! baton after a long pause, or after a restart, goes on with a fresh one.
 
-use std::cmp::Reverse;
-use std::collections::{BinaryHeap, HashMap, VecDeque};
+mod slots;
+
+use std::collections::{HashMap, VecDeque};
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::{Duration, Instant};
 
@@ -23,6 +24,7 @@ use super::relay::Relay;
 use super::stream::Stream;
 use crate::error::WireError;
 use crate::session::Settings;
+use slots::{Loss, Slot, Slots};
 
 /// Tickets of expired streams that are remembered, to tell their clients what happened.
 const EXPIRED_MAX: usize = 16_384;
@@ -65,7 +67,7 @@ impl Reserved {
 
 #[derive(Default)]
 struct Shelf {
-    slots: HashMap<Ticket, Slot>,
+    slots: Slots,
     /// With the state of those that held nothing else.
     expired: HashMap<Ticket, Option<SessionState>>,
     expired_order: VecDeque<Ticket>,
@@ -73,17 +75,6 @@ struct Shelf {
     unused: VecDeque<Ticket>,
     /// Streams were closed without a record.
     was_cleared: bool,
-    /// What the last search found to evict, the longest idle first. A search for each new stream would hold up the node.
-    evictable: BinaryHeap<Reverse<(Instant, Ticket)>>,
-}
-
-enum Slot {
-    Idle {
-        stream: Box<Stream>,
-        /// `None` while its client still reads the last answer.
-        since: Option<Instant>,
-    },
-    Busy,
 }
 
 impl Streams {
@@ -196,7 +187,7 @@ impl Streams {
         let mut evicted = None;
         let mut shelf = self.shelf.lock();
         if shelf.slots.len() >= self.max {
-            evicted = shelf.evict();
+            evicted = shelf.evict(Loss::Nothing);
             if evicted.is_none() {
                 return Err(WireError::new(
                     ErrorCode::Overloaded,
@@ -223,14 +214,22 @@ impl Streams {
     fn shelve(&self, reserved: Reserved, stream: Stream, since: Option<Instant>) {
         let stream = Box::new(stream);
         let slot = Slot::Idle { stream, since };
-        self.shelf.lock().slots.insert(reserved.ticket, slot);
+        let mut shelf = self.shelf.lock();
+        let evicted = shelf.shrink();
+        shelf.slots.insert(reserved.ticket, slot);
+        drop(shelf);
+        drop(evicted);
     }
 
     /// The client has the whole answer, or has gone away. A large answer may take it longer than
     /// a stream may be idle.
     pub fn answer_was_read(&self, ticket: Ticket) {
-        if let Some(Slot::Idle { since, .. }) = self.shelf.lock().slots.get_mut(&ticket) {
-            since.get_or_insert_with(Instant::now);
+        let mut shelf = self.shelf.lock();
+        if let Some(mut slot) = shelf.slots.remove(&ticket) {
+            if let Slot::Idle { since, .. } = &mut slot {
+                since.get_or_insert_with(Instant::now);
+            }
+            shelf.slots.insert(ticket, slot);
         }
     }
 
@@ -239,22 +238,18 @@ impl Streams {
         self.shelf.lock().slots.remove(&reserved.ticket);
     }
 
-    /// Closes streams that have been idle for too long. Call it once a second.
+    /// Closes streams that have been idle for too long, or whose memory is needed. Call it once a second.
     pub fn expire(&self, now: Instant) -> usize {
         let mut shelf = self.shelf.lock();
-        let late = |slot: &Slot| match slot {
+        let late = |slot: &mut Slot| match slot {
             Slot::Idle { since, .. } => {
                 since.is_some_and(|since| now.saturating_duration_since(since) > self.idle)
             }
             Slot::Busy => false,
         };
-        let tickets: Vec<Ticket> = shelf
-            .slots
-            .iter()
-            .filter(|(_, slot)| late(slot))
-            .map(|(ticket, _)| *ticket)
-            .collect();
-        let gone: Vec<Option<Slot>> = tickets.iter().map(|t| shelf.expire(*t)).collect();
+        let tickets = shelf.slots.find(late);
+        let mut gone = Vec::from_iter(tickets.iter().filter_map(|it| shelf.expire(*it)));
+        gone.append(&mut shelf.shrink());
         drop(shelf);
         gone.len()
     }
@@ -263,22 +258,23 @@ impl Streams {
     pub fn clear(&self) {
         let mut shelf = self.shelf.lock();
         let slots = std::mem::take(&mut shelf.slots);
-        shelf.was_cleared |= !slots.is_empty();
+        shelf.was_cleared |= slots.len() > 0;
         drop(shelf);
         drop(slots);
     }
 
     /// Has all of them let go of the database, and closes those that cannot.
     pub fn let_go(&self) {
-        let cannot = |_: &Ticket, slot: &mut Slot| match slot {
+        let cannot = |slot: &mut Slot| match slot {
             Slot::Idle { stream, .. } => !stream.let_go(),
             Slot::Busy => true,
         };
         let mut shelf = self.shelf.lock();
-        let closed: Vec<_> = shelf.slots.extract_if(cannot).collect();
-        for (ticket, slot) in &closed {
-            if matches!(slot, Slot::Idle { .. }) {
-                shelf.note_unused(*ticket);
+        let mut closed = Vec::new();
+        for ticket in shelf.slots.find(cannot) {
+            if let Some(Slot::Idle { stream, .. }) = shelf.slots.remove(&ticket) {
+                shelf.note_unused(ticket);
+                closed.push(stream);
             }
         }
         drop(shelf);
@@ -366,9 +362,9 @@ impl Streams {
 
     fn expired(&self) -> WireError {
         let message = format!(
-            "the stream expired: it was idle for more than {:?}, or was evicted for a new one; an open transaction \
-             was rolled back and none of its statements took effect. Open a new stream and run the transaction \
-             again",
+            "the stream expired: it was idle for more than {:?}, or was evicted for a new one or for its memory; an \
+             open transaction was rolled back and none of its statements took effect. Open a new stream and run the \
+             transaction again",
             self.idle
         );
         WireError::new(ErrorCode::StreamExpired, message)
@@ -378,7 +374,7 @@ impl Streams {
 impl Shelf {
     /// True if the ticket may be that of a stream which this node has closed itself.
     fn may_have_forgotten(&self, ticket: &Ticket) -> bool {
-        !self.slots.contains_key(ticket)
+        self.slots.get(ticket).is_none()
             && (self.was_cleared
                 || self.expired_order.len() >= EXPIRED_MAX
                 || self.unused.contains(ticket))
@@ -390,22 +386,16 @@ impl Shelf {
         self.unused.push_front(ticket);
     }
 
-    /// Takes out the longest idle stream that nobody would miss.
-    fn evict(&mut self) -> Option<Slot> {
-        let idle_since = |slot: &Slot| match slot {
-            Slot::Idle { stream, since } if stream.is_stateless() => *since,
-            _ => None,
-        };
-        while let Some(Reverse((since, ticket))) = self.evictable.pop() {
-            if self.slots.get(&ticket).and_then(idle_since) == Some(since) {
-                return self.expire(ticket);
-            }
-        }
-        let candidate =
-            |(ticket, slot): (&Ticket, &Slot)| Some(Reverse((idle_since(slot)?, *ticket)));
-        self.evictable = self.slots.iter().filter_map(candidate).collect();
-        let Reverse((_, ticket)) = self.evictable.pop()?;
-        self.expire(ticket)
+    /// Takes out the first stream in the order of eviction, unless its client would lose more than this.
+    fn evict(&mut self, loss_max: Loss) -> Option<Slot> {
+        let (ticket, loss) = self.slots.first_to_evict()?;
+        (loss <= loss_max).then(|| self.expire(ticket))?
+    }
+
+    /// Takes out streams without a transaction while their memory is needed.
+    fn shrink(&mut self) -> Vec<Slot> {
+        let next = || (self.slots.should_shrink()).then(|| self.evict(Loss::TemporaryTables))?;
+        std::iter::from_fn(next).collect()
     }
 
     fn expire(&mut self, ticket: Ticket) -> Option<Slot> {

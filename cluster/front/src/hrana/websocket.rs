@@ -27,6 +27,7 @@ use serde::Deserialize;
 use std::borrow::Cow;
 use tidegate_access::auth::{Principal, Who};
 use tidegate_engine::ErrorCode;
+use tidegate_engine::memory::claims::kept::Total;
 use tidegate_engine::parsing::aside;
 use tidegate_engine::request_cost::SCAN_SPEEDUP;
 use tidegate_engine::{Freshness, Rights};
@@ -50,6 +51,8 @@ use task::StreamTask;
 
 /// Requests of one connection that are queued or run.
 const OUTSTANDING_MAX: usize = 256;
+/// An open stream takes about this much, with its task and its queue.
+const STREAM_BYTES: usize = 16 << 10;
 /// Answers that wait for a slow client; behind them its streams wait.
 const REPLIES_MAX: usize = 4;
 /// Entries of one fetch, whatever the client asks for.
@@ -78,6 +81,13 @@ const NO_ROOM: Ending = (
     1013,
     "TIDEGATE_OVERLOADED: no memory for this message (node.memory); it was not run. Send less, or try again",
 );
+const NEVER_FITS: Ending = (
+    1009,
+    "TIDEGATE_TOO_LARGE: this message exceeds 3/8 of node.memory; it was not run. Send less at once",
+);
+
+/// The streams of all connections.
+static STREAMS: Total = Total::new();
 
 /// In a request's extensions: finds the connection's named database, once its client has authenticated.
 #[derive(Clone)]
@@ -138,9 +148,13 @@ pub async fn or_greeting(
     response
 }
 
-/// Returns whether a read has failed because the node had no memory for the message.
-fn lacks_room(error: &Error) -> bool {
-    matches!(error, Error::Io(error) if error.kind() == ErrorKind::OutOfMemory)
+/// Returns how the connection ends, if a read has failed because the node had no memory for the message.
+fn refusal_in(error: &Error) -> Option<Ending> {
+    match error {
+        Error::Io(error) if error.kind() == ErrorKind::OutOfMemory => Some(NO_ROOM),
+        Error::Io(error) if error.kind() == ErrorKind::FileTooLarge => Some(NEVER_FITS),
+        _ => None,
+    }
 }
 
 #[derive(Deserialize)]
@@ -235,8 +249,8 @@ impl Connection {
                 message = socket.next(), if outstanding < OUTSTANDING_MAX && !is_stopping => {
                     let message = match message {
                         Some(Ok(message)) => message,
-                        Some(Err(error)) if lacks_room(&error) => {
-                            ending = Some(NO_ROOM);
+                        Some(Err(error)) if let Some(refusal) = refusal_in(&error) => {
+                            ending = Some(refusal);
                             continue;
                         }
                         _ => return,
@@ -501,6 +515,7 @@ impl Connection {
             let message = format!("a connection has at most {max} streams");
             return Err(WireError::new(ErrorCode::Overloaded, message).into());
         }
+        let memory = (STREAMS.try_keep(STREAM_BYTES)).ok_or_else(no_room_for_stream)?;
         let (queue, work) = mpsc::channel(OUTSTANDING_MAX);
         let mut opened = self.frontend.stream_now(who)?;
         opened.list(who, self.caller.address(), self.frontend.slow_statement);
@@ -509,6 +524,7 @@ impl Connection {
             self.frontend.engine.clone(),
             self.replies.clone(),
             self.frontend.reply_bytes_max,
+            memory,
         );
         tokio::spawn(task.run(work));
         self.streams.insert(stream, queue);
@@ -580,6 +596,14 @@ fn lost() -> WireError {
         ErrorCode::StreamLost,
         "the stream has ended because this node closed its database, to change its role or to install a snapshot, \
          or had no memory for an earlier request; an open transaction was rolled back. Open a new stream and run it again",
+    )
+}
+
+fn no_room_for_stream() -> WireError {
+    WireError::new(
+        ErrorCode::Overloaded,
+        "this node has no memory for this stream, and nothing was run: close streams and cursors that are no longer \
+         needed and open a new one, or raise the node's memory (node.memory)",
     )
 }
 

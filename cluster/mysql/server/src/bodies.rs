@@ -59,6 +59,12 @@ impl Bodies {
         Ok(body)
     }
 
+    /// Frees the memory of a database that has closed.
+    pub fn forget(&self) {
+        *self.bodies.lock() = Cache::default();
+        *self.views.lock() = Cache::default();
+    }
+
     pub fn uses_of_view(&self, query: &str) -> Arc<Uses> {
         let known = self.views.lock().entries.get(query).map(|it| it.0.clone());
         known.unwrap_or_else(|| {

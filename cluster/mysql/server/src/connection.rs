@@ -14,11 +14,11 @@ use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
-use tidegate_engine::Value;
 use tidegate_engine::activity::{Activity, Scope};
 use tidegate_engine::memory::claims::Claim;
 use tidegate_engine::parsing::aside;
 use tidegate_engine::request_cost::{SCAN_SPEEDUP, STEP_BYTES};
+use tidegate_engine::{ErrorCode, Value};
 use tidegate_front::body::Held;
 use tidegate_front::results::stalled;
 use tidegate_mysql_dialect::MysqlError;
@@ -242,12 +242,17 @@ impl Connection {
     ) -> Result<(Vec<u8>, Result<Vec<Held>, MysqlError>), Broken> {
         let mut held: Vec<Held> = Vec::new();
         let bodies = &self.session.server().front.bodies;
+        let mut total = 0;
         let reserve = |bytes: usize| {
+            total += bytes;
             if bytes > COUNTED_BYTES {
-                let share = bodies.hold(bytes);
-                let full =
-                    "Out of memory; this packet does not fit at the moment (http.request_memory)";
-                held.push(share.map_err(|_| MysqlError::of(errors::OUT_OF_RESOURCES, full))?);
+                held.push(bodies.hold_part(bytes, total).map_err(|error| {
+                    let why = match error.code {
+                        ErrorCode::TooLarge => &error.message,
+                        _ => "this packet does not fit at the moment (http.request_memory)",
+                    };
+                    MysqlError::of(errors::OUT_OF_RESOURCES, format!("Out of memory; {why}"))
+                })?);
             }
             Ok(())
         };

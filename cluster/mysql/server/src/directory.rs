@@ -117,6 +117,7 @@ impl MysqlServer {
                 () = engine.closed() => {}
             }
             server.plans.forget();
+            server.bodies.forget();
             server.is_watched.store(false, Ordering::Release);
         });
     }

@@ -78,7 +78,7 @@ pub async fn serve(
                 tasks.spawn_short(enter(server.clone(), link, host, place));
             }
             (place, _) => {
-                let limit = place.map_or("mysql.connections_max", |_| capacity::EXHAUSTED);
+                let limit = place.map_or("mysql.connections_max", |_| capacity::exhausted());
                 if let Ok(permit) = told.clone().try_acquire_owned() {
                     tasks.spawn_short(turn_away(link, limit, permit));
                 }

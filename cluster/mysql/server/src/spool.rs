@@ -106,7 +106,7 @@ impl Drop for Spool {
 
 /// Creates a file without a name, so that a crash leaves nothing behind.
 fn create(dir: &Path) -> Result<(File, Descriptor), Error> {
-    let exhausted = || Error::Io(tidegate_node::capacity::EXHAUSTED.to_owned());
+    let exhausted = || Error::Io(tidegate_node::capacity::exhausted().to_owned());
     let descriptor = Descriptor::take().ok_or_else(exhausted)?;
     Ok((tempfile::tempfile_in(dir)?, descriptor))
 }

@@ -42,11 +42,13 @@ pub(super) async fn admit_in_turn(
     statement: &Statement,
     turn: Claim,
 ) -> Result<Admission, MysqlError> {
-    let bytes = cost(statement, &[]);
+    let (present, bytes) = cost(statement, &[]);
     drop(turn);
     match claims::try_claim(bytes) {
         Ok(claim) => Ok(claim.into()),
-        Err(_) => request_cost::admit(bytes, false).await.map_err(refusal),
+        Err(_) => request_cost::admit_beside(present, bytes, false)
+            .await
+            .map_err(refusal),
     }
 }
 
@@ -56,7 +58,8 @@ pub(super) async fn admit(
     given: &[Value],
     may_hold_locks: bool,
 ) -> Result<Admission, MysqlError> {
-    request_cost::admit(cost(statement, given), may_hold_locks)
+    let (present, bytes) = cost(statement, given);
+    request_cost::admit_beside(present, bytes, may_hold_locks)
         .await
         .map_err(refusal)
 }
@@ -66,7 +69,7 @@ pub(super) fn admit_nested(
     statement: &Statement,
     given: &[Value],
 ) -> Result<Admission, MysqlError> {
-    match cost(statement, given) {
+    match cost(statement, given).1 {
         0..=NESTED_UNCOUNTED_BYTES => Ok(Admission::default()),
         bytes => request_cost::admit_now(bytes).map_err(refusal),
     }
@@ -77,18 +80,20 @@ pub(super) async fn room_for(bytes: usize) -> Result<(), MysqlError> {
     request_cost::room_for(bytes).await.map_err(refusal)
 }
 
-fn cost(statement: &Statement, given: &[Value]) -> usize {
+/// Returns the bytes that a statement holds already, and those that it takes when it runs.
+fn cost(statement: &Statement, given: &[Value]) -> (usize, usize) {
     let literals = statement.slots.iter().filter_map(|slot| match slot {
         Slot::Literal(value, _) => Some(value),
         Slot::Variable(_) | Slot::Given => None,
     });
-    let values: usize = literals.chain(given).map(Value::size_bytes).sum();
+    let literals: usize = literals.map(Value::size_bytes).sum();
+    let values = literals + request_cost::size_of_values(given, &[]);
     let shape = match statement.shape.len() {
         0..=UNSCANNED_BYTES => 0,
         bytes => aside(bytes / SCAN_SPEEDUP, || cost_of_shape(statement)),
     };
-    // Of the seven copies of a value, those in the packet and the statement exist already.
-    shape + values * 5
+    // Of the seven copies of a value, those in the packet and the statement exist already. Long data has no packet.
+    (literals + values, shape + values * 5)
 }
 
 fn cost_of_shape(statement: &Statement) -> usize {

@@ -33,7 +33,8 @@ pub(super) struct Bounds {
     pub step_time_max: Duration,
 }
 
-/// A client's link. Reading fails with [`io::ErrorKind::OutOfMemory`] behind a frame for which there is no room.
+/// A client's link. Reading fails with [`io::ErrorKind::OutOfMemory`] behind a frame for which there is no room,
+/// and with [`io::ErrorKind::FileTooLarge`] if there never will be.
 pub(super) struct Intake {
     link: BufReader<Link>,
     bounds: Bounds,
@@ -50,7 +51,7 @@ pub(super) struct Intake {
     next_step: Option<Pin<Box<Sleep>>>,
     /// The wait is a task, because it holds up other claims, and nobody polls this link while a reply is being sent.
     room: Option<AbortOnDropHandle<bool>>,
-    is_refused: bool,
+    refusal: Option<io::ErrorKind>,
 }
 
 impl From<&HttpConfig> for Bounds {
@@ -75,7 +76,7 @@ impl Intake {
             counted: 0,
             next_step: None,
             room: None,
-            is_refused: false,
+            refusal: None,
         }
     }
 
@@ -117,7 +118,7 @@ impl Intake {
         if self.message_bytes >= self.counted + STEP_BYTES {
             self.counted += STEP_BYTES;
             let all = ARRIVING.fetch_add(STEP_BYTES, Ordering::Relaxed);
-            let fits = all < arriving_bytes_max();
+            let fits = all < arriving_bytes_max() && !self.never_fits();
             // The message is copied whenever its size doubles.
             let bytes = if self.counted.is_power_of_two() {
                 self.counted
@@ -128,13 +129,17 @@ impl Intake {
             self.room = Some(AbortOnDropHandle::new(room));
         }
         if let Some(room) = &mut self.room {
-            self.is_refused = !ready!(Pin::new(room).poll(context)).unwrap_or(false);
+            let has_room = ready!(Pin::new(room).poll(context)).unwrap_or(false);
+            self.refusal = (!has_room).then(|| match self.never_fits() {
+                true => io::ErrorKind::FileTooLarge,
+                false => io::ErrorKind::OutOfMemory,
+            });
             self.room = None;
             self.next_step = Some(Box::pin(sleep(self.bounds.step_time_max)));
         }
-        if !self.is_refused {
+        let Some(refusal) = self.refusal else {
             return Poll::Ready(Ok(()));
-        }
+        };
         // Closing with unread bytes would reset the connection, and lose the reason.
         while self.frame.as_ref().is_some_and(|(_, left)| *left > 0) {
             let buffered = ready!(self.poll_bytes(context))?;
@@ -143,7 +148,13 @@ impl Intake {
                 *left = left.saturating_sub(buffered);
             }
         }
-        Poll::Ready(Err(io::ErrorKind::OutOfMemory.into()))
+        Poll::Ready(Err(refusal.into()))
+    }
+
+    /// Returns true if the message would be refused even alone, by the end of its current frame.
+    fn never_fits(&self) -> bool {
+        let left = self.frame.as_ref().map_or(0, |(_, left)| *left);
+        (self.message_bytes + left).saturating_sub(STEP_BYTES) > arriving_bytes_max()
     }
 
     fn begin_fragment(&mut self) -> io::Result<()> {

@@ -23,7 +23,7 @@ use tokio_tungstenite::tungstenite::Message;
 use super::socket::{self, WebSocket, send};
 use super::{
     Close, Connection, Ending, GOING_AWAY, NO_ROOM, NOT_LET_IN, PROTOCOL_ERROR, STOPPING, failed,
-    greeting, lacks_room, say_goodbye, send_close,
+    greeting, refusal_in, say_goodbye, send_close,
 };
 use crate::Frontend;
 use crate::authentication::Caller;
@@ -128,7 +128,7 @@ impl Relay {
         let last = loop {
             let message = tokio::select! {
                 message = client.next() => match message? {
-                    Err(error) if lacks_room(&error) => break Own::Stop(NO_ROOM),
+                    Err(error) if let Some(refusal) = refusal_in(&error) => break Own::Stop(refusal),
                     message => message.ok()?,
                 },
                 () = stopping.cancelled() => break Own::Stop(STOPPING),

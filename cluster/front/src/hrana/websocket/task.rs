@@ -1,10 +1,14 @@
 //! The task of one stream: answers its requests in order.
 
 use axum::body::Bytes;
+use tidegate_engine::memory::claims::kept::Kept;
 use tidegate_node::mounted::EngineSlot;
 use tokio::sync::mpsc;
 
-use super::{END_OK, FETCH_ENTRIES_MAX, Kind, Work, begin_ok, failed, lost, no_cursor, ok};
+use super::{
+    END_OK, FETCH_ENTRIES_MAX, Kind, STREAMS, Work, begin_ok, failed, lost, no_cursor,
+    no_room_for_stream, ok,
+};
 use crate::body::Held;
 use crate::error::WireError;
 use crate::hrana::Dialect;
@@ -27,6 +31,7 @@ pub(super) struct StreamTask {
     is_lost: bool,
     replies: mpsc::Sender<Bytes>,
     reply_bytes_max: usize,
+    _memory: Kept,
 }
 
 struct OpenCursor {
@@ -43,6 +48,7 @@ impl StreamTask {
         engine: EngineSlot,
         replies: mpsc::Sender<Bytes>,
         reply_bytes_max: usize,
+        memory: Kept,
     ) -> Self {
         Self {
             stream,
@@ -51,6 +57,7 @@ impl StreamTask {
             is_lost: false,
             replies,
             reply_bytes_max,
+            _memory: memory,
         }
     }
 
@@ -127,6 +134,10 @@ impl StreamTask {
 
     /// A database that is closing opens again only when this stream has let go of it.
     async fn acquire(&mut self) -> Result<impl Send + use<>, WireError> {
+        // Small results are not counted, and each stream may keep one for a cursor or for a slow client.
+        if STREAMS.is_overdrawn() && self.stream.is_autocommit() {
+            return Err(no_room_for_stream());
+        }
         let mut acquiring = std::pin::pin!(self.engine.acquire());
         let closed = async { self.engine.clone().closed().await };
         tokio::select! {
