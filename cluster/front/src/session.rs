@@ -331,14 +331,23 @@ impl Session {
             return Vec::new();
         }
         let texts: Vec<String> = steps.iter().map(|step| step.sql.clone()).collect();
-        self.note(&texts.iter().map(String::as_str).collect::<Vec<_>>());
         let running = (self.begin(&texts[0]), Instant::now());
-        let results = match self.forward(Call::Batch(steps), Stake::Nothing).await {
-            Ok(answer) => outcomes_of(answer),
-            Err(error) => vec![Err(error)],
-        };
+        let results = self.forward_ahead(steps, None).await;
         self.end_ahead(running, &texts, &results);
         results
+    }
+
+    /// Does the same for the steps of one statement, which were made for the schema at `read_at`.
+    pub async fn forward_ahead(
+        &mut self,
+        steps: Vec<Step>,
+        read_at: Option<u64>,
+    ) -> Vec<Result<ResultSet, WireError>> {
+        self.note(&Vec::from_iter(steps.iter().map(|step| step.sql.as_str())));
+        self.schema_read_at = read_at;
+        let answer = self.forward(Call::Batch(steps), Stake::Nothing).await;
+        self.schema_read_at = None;
+        answer.map_or_else(|error| vec![Err(error)], outcomes_of)
     }
 
     /// Runs several statements in order. A script that writes anywhere runs on the primary as

@@ -34,7 +34,7 @@ mod used_variables;
 
 use std::pin::Pin;
 use std::sync::Arc;
-use tidegate_engine::Value;
+use tidegate_engine::{ResultSet, Value};
 use tidegate_mysql_dialect::{Column, MysqlError, Variant};
 use tidegate_mysql_schema::wording::Wording;
 use tidegate_mysql_wire::literals::Statement;
@@ -72,6 +72,8 @@ pub(crate) struct Execution<'s> {
     assigned: Vec<Value>,
     /// The stored functions that its running query calls.
     stored_calls: Option<Box<Calls>>,
+    /// The outcome of its next step, if that has run together with earlier ones.
+    ran_ahead: Option<Box<Result<ResultSet, MysqlError>>>,
 }
 
 /// Where the rows of a query go.
@@ -102,6 +104,7 @@ impl<'s> Execution<'s> {
             used_variables: UsedVariables::default(),
             assigned: Vec::new(),
             stored_calls: None,
+            ran_ahead: None,
         }
     }
 

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use tidegate_engine::{Params, ResultSet, Value};
+use tidegate_engine::{Params, ResultSet, StatementOptions, Value};
 use tidegate_front::session::Step as EngineStep;
 use tidegate_mysql_dialect::{Answers, MysqlError, Parameter, Place, Plan, Step, Translation};
 use tidegate_mysql_functions::warnings::Warnings;
@@ -39,21 +39,13 @@ impl Execution<'_> {
             .general_plan_for(&schema.definitions, &statement.shape, &given)
             .await;
         let planned = general.as_ref().map_or(&given, |it| &it.values);
-        let step = match &made.plan {
-            Plan::Run(steps) if steps.len() == 1 && is_independent(&steps[0]) => &steps[0],
-            _ => return None,
-        };
+        let step = independent_step(&made)?;
         let moment = self
             .session
             .moment(self.environment.now_us(self.session), &[]);
         let (values, early) = self.bind((step, &made.outline), planned, &moment).ok()?;
         let answers = step.answers.clone();
-        let bound = EngineStep {
-            sql: step.sql.clone(),
-            options: reporting(step, &made.outline),
-            params: Params::positional(values),
-            wants_rows: !writes(step) || matches!(answers, Answers::Upserted(_)),
-        };
+        let bound = for_engine(step, reporting(step, &made.outline), values);
         Some((
             Planned {
                 made,
@@ -97,6 +89,24 @@ impl Execution<'_> {
         }
         add_skipped_rows(self.session, (&made, given), written);
         Ok(answer)
+    }
+}
+
+/// Returns the only step of a plan, if it can be sent before the statements in front of it are answered.
+pub(super) fn independent_step(made: &Translation) -> Option<&Step> {
+    match &made.plan {
+        Plan::Run(steps) if steps.len() == 1 && is_independent(&steps[0]) => Some(&steps[0]),
+        _ => None,
+    }
+}
+
+/// Returns such a step as the engine takes it.
+pub(super) fn for_engine(step: &Step, options: StatementOptions, values: Vec<Value>) -> EngineStep {
+    EngineStep {
+        sql: step.sql.clone(),
+        options,
+        params: Params::positional(values),
+        wants_rows: !writes(step) || matches!(step.answers, Answers::Upserted(_)),
     }
 }
 

@@ -1,20 +1,31 @@
 //! Runs a long INSERT in pieces, as a whole or not at all.
 //!
-//! Its plans would take thirty times the memory of its text, so only that of the running piece exists.
+//! Its plans would take thirty times the memory of its text, so only those of the running pieces exist. A replica
+//! sends many pieces with one call, because the statement holds the write lock during each round trip.
 
 use std::sync::Arc;
 
 use tidegate_engine::Value;
+use tidegate_front::session::Step as EngineStep;
 use tidegate_mysql_dialect::{MysqlError, Place, Plan, Translation};
 use tidegate_mysql_wire::bulk::Piece;
 use tidegate_mysql_wire::reply::Answer;
 
 use super::Execution;
+use super::ahead::{for_engine, independent_step};
+use super::functions::calls_functions;
 use super::outcome::Outcome;
 use super::raised::shift_row;
 use crate::plans::Schema;
 use crate::transaction::frames::Frame;
 use crate::verb::Verb;
+
+/// One call takes pieces until they have so many bytes of SQL and values, or their shapes have so many.
+const CALL_BYTES: usize = 512 << 10;
+const CALL_SHAPE_BYTES: usize = 64 << 10;
+
+/// The plan of a piece, and the values that it takes.
+type PlannedPiece = (Arc<Translation>, Vec<Value>);
 
 impl Execution<'_> {
     pub(super) async fn in_pieces(
@@ -70,22 +81,75 @@ impl Execution<'_> {
     ) -> Result<Outcome, MysqlError> {
         let now_us = self.environment.now_us(self.session);
         let mut outcome = Outcome::new(schema.read_at);
-        for piece in pieces {
-            let (plan, values) = self.plan_piece(schema, piece, given).await;
-            self.count_skipped_rows_for(&plan).await?;
-            let ran = match &plan.plan {
-                Plan::Refuse(refusal) => Err(refusal.clone()),
+        let mut pieces = pieces.iter();
+        while !pieces.as_slice().is_empty() {
+            let (planned, ahead) = self.plan_call(schema, &mut pieces, given, now_us).await;
+            let mut ran_ahead = match ahead.len() {
+                0 | 1 => Vec::new(),
                 _ => {
-                    self.steps_at(now_us, (&plan, &values), Place::Inside, &mut outcome)
-                        .await
+                    (self
+                        .transaction
+                        .execute_ahead(self.session, ahead, outcome.read_at))
+                    .await?
                 }
-            };
-            if let Err(mut refusal) = ran {
-                shift_row(&mut refusal.message, outcome.written.listed());
-                return Err(refusal);
+            }
+            .into_iter();
+            for (plan, values) in planned {
+                self.count_skipped_rows_for(&plan).await?;
+                self.ran_ahead = ran_ahead.next().map(Box::new);
+                let ran = match &plan.plan {
+                    Plan::Refuse(refusal) => Err(refusal.clone()),
+                    _ => {
+                        self.steps_at(now_us, (&plan, &values), Place::Inside, &mut outcome)
+                            .await
+                    }
+                };
+                if let Err(mut refusal) = ran {
+                    shift_row(&mut refusal.message, outcome.written.listed());
+                    return Err(refusal);
+                }
             }
         }
         Ok(outcome)
+    }
+
+    /// Plans the next pieces, and at least one. Also returns the steps of the first ones, which can be sent together.
+    async fn plan_call(
+        &mut self,
+        schema: &Schema,
+        pieces: &mut std::slice::Iter<'_, Piece>,
+        given: &[Value],
+        now_us: i64,
+    ) -> (Vec<PlannedPiece>, Vec<EngineStep>) {
+        let (mut planned, mut steps, mut bytes, mut shape_bytes) = (Vec::new(), Vec::new(), 0, 0);
+        while bytes < CALL_BYTES
+            && shape_bytes < CALL_SHAPE_BYTES
+            && let Some(piece) = pieces.next()
+        {
+            let next = self.plan_piece(schema, piece, given).await;
+            let step = self.step_ahead(&next, now_us);
+            planned.push(next);
+            let Some(step) = step else {
+                break;
+            };
+            let values = step.params.positional.iter();
+            bytes += step.sql.len() + values.map(Value::size_bytes).sum::<usize>();
+            shape_bytes += piece.shape.len();
+            steps.push(step);
+        }
+        (planned, steps)
+    }
+
+    /// Returns the step of a piece, if it goes to the primary and needs nothing of the pieces before it.
+    fn step_ahead(&self, (plan, values): &PlannedPiece, now_us: i64) -> Option<EngineStep> {
+        let step = independent_step(plan).filter(|_| self.transaction.runs_ahead())?;
+        let options = self.options_of(step, &plan.outline);
+        if calls_functions(step) || options.repeatable.is_some() {
+            return None;
+        }
+        let moment = self.session.moment(now_us, &[]);
+        let (values, _) = self.bind((step, &plan.outline), values, &moment).ok()?;
+        Some(for_engine(step, options, values))
     }
 
     /// Returns the plan of a piece, and the values that it takes.
@@ -94,7 +158,7 @@ impl Execution<'_> {
         schema: &Schema,
         piece: &Piece,
         given: &[Value],
-    ) -> (Arc<Translation>, Vec<Value>) {
+    ) -> PlannedPiece {
         let values = [&given[piece.rows.clone()], &given[piece.end.clone()]].concat();
         let (plan, general) =
             (self.general_plan_for(&schema.definitions, &piece.shape, &values)).await;

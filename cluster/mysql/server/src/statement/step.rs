@@ -52,7 +52,11 @@ impl Execution<'_> {
         };
         let (mut patience, was_open) = (Patience::default(), self.transaction.is_in_transaction());
         let (ran, early) = loop {
+            let ran_ahead = self.ran_ahead.take();
             let (values, early) = bind(self)?;
+            if let Some(ran) = ran_ahead {
+                break (*ran, early);
+            }
             if calls_functions(step) {
                 let ran =
                     Box::pin(self.in_rounds((sql, options, outline), values, now_us, read_at))

@@ -14,7 +14,7 @@ use tidegate_mysql_dialect::MysqlError;
 
 use super::takeover::Patience;
 use super::{Lost, Transaction};
-use crate::error::closing;
+use crate::error::{closing, lost};
 use crate::session::Session;
 
 /// How the engine is to run a statement.
@@ -54,13 +54,6 @@ impl Transaction {
         let params = Params::positional(values);
         // A refused COMMIT has ended its transaction, and would find none the next time.
         self.nobody_could = !self.has_engine_transaction();
-        let (of_rows, of_tables) = match self.waiting.limit {
-            Some(own) => (Some(own), None),
-            None => (
-                session.lock_timeout(),
-                session.variables().usual().table_lock_wait,
-            ),
-        };
         let Request {
             options,
             wants_rows,
@@ -68,9 +61,7 @@ impl Transaction {
             read_at,
             ..
         } = request;
-        let rows = self.rows(session)?;
-        rows.set_lock_timeout(of_rows);
-        rows.set_table_lock_timeout(of_tables);
+        let rows = self.rows_for_statement(session)?;
         // Each caller up to the connection would hold, and copy for each statement, all of this future.
         let outcome = match may_stream && wants_rows {
             true => Box::pin(rows.execute_streaming(sql, options, params, read_at)).await,
@@ -88,7 +79,49 @@ impl Transaction {
         })
     }
 
-    /// The same for a query whose rows are wanted at once.
+    /// Returns true while its transaction is open on the primary, where each call costs a round trip.
+    pub(crate) fn runs_ahead(&self) -> bool {
+        self.rows.as_ref().is_some_and(RowSession::runs_ahead) && !self.reads_repeatably()
+    }
+
+    /// Sends writes there with one call. Returns the outcomes of the first ones, up to one that has failed.
+    pub(crate) async fn execute_ahead(
+        &mut self,
+        session: &Session,
+        steps: Vec<EngineStep>,
+        read_at: Option<u64>,
+    ) -> Result<Vec<Result<ResultSet, MysqlError>>, MysqlError> {
+        self.hold_if_needed(session).await?;
+        let rows = self.rows_for_statement(session)?;
+        let results = Box::pin(rows.forward_ahead(steps, read_at)).await;
+        self.note_if_lost();
+        if self.is_lost() && results.last().is_none_or(Result::is_ok) {
+            // The remaining writes must not run outside the transaction.
+            return Err(lost());
+        }
+        let refusal = |error| {
+            note_refused(session.client().who.name.as_deref(), &error);
+            session.refusal(&error)
+        };
+        Ok(results.into_iter().map(|it| it.map_err(refusal)).collect())
+    }
+
+    /// Returns [`Self::rows`], which waits for locks as long as the running statement may.
+    fn rows_for_statement(&mut self, session: &Session) -> Result<&mut RowSession, MysqlError> {
+        let (of_rows, of_tables) = match self.waiting.limit {
+            Some(own) => (Some(own), None),
+            None => (
+                session.lock_timeout(),
+                session.variables().usual().table_lock_wait,
+            ),
+        };
+        let rows = self.rows(session)?;
+        rows.set_lock_timeout(of_rows);
+        rows.set_table_lock_timeout(of_tables);
+        Ok(rows)
+    }
+
+    /// Runs a query whose rows are wanted at once.
     pub(crate) async fn query(
         &mut self,
         session: &Session,
