@@ -21,6 +21,8 @@ mod buffers;
 pub(crate) mod cache_loan;
 pub(crate) mod colliding;
 pub(crate) mod commit_sync;
+mod compile_cost;
+mod compiling;
 pub(crate) mod copy;
 pub(crate) mod copy_failure;
 mod corrected;
@@ -68,12 +70,14 @@ mod remembered;
 mod replacement;
 mod resolution;
 mod result_types;
+mod runs;
 mod schema_versions;
 mod settings;
 mod sized;
 mod spared;
 mod spilled;
 mod statements;
+mod stepped_cascades;
 mod supervised;
 mod text_children;
 pub(crate) mod trace;
@@ -748,6 +752,7 @@ impl Connection {
             .nested
             .lent_to(|| Self::with_inner_queries(|| contain(run)));
         json::shrink_cache();
+        stepped_cascades::forget();
         (self.kept_rows, self.counted) = (kept_rows, counted);
         self.is_half_written |= matches!(
             driven,

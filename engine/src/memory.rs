@@ -53,6 +53,11 @@ pub fn limit() -> Option<usize> {
     Some(RESULTS.limit.load(Ordering::Relaxed)).filter(|bytes| *bytes != usize::MAX)
 }
 
+/// Returns true if a node that does nothing else has room for so many bytes.
+pub(crate) fn fits_idle_node(bytes: usize) -> bool {
+    limit().is_none_or(|limit| NODE_BYTES + bytes <= pressure::ceiling(limit))
+}
+
 /// The bytes of pages that a transaction may hold in memory, for its COMMIT or for an undo, if it may change `bytes_max`.
 pub(crate) fn held_pages_max(bytes_max: u64) -> u64 {
     limit().map_or(bytes_max, |limit| {

@@ -148,6 +148,7 @@ pub use schema_source::{SchemaSource, StoredSchema};
 pub use settings::Settings;
 pub use steps::always_assigns;
 pub use traced::Tracing;
+pub use weights::TableReads;
 pub use without_rowid::is_without_rowid;
 pub use workarounds::GateWorkaround;
 pub use workarounds::exact_indexes::ExactIndex;

@@ -52,6 +52,40 @@ pub(super) fn weight_of(select: &Select) -> Weight {
     weigher.weight
 }
 
+/// The tables and views that a stored text reads, when its WITH tables are written out.
+#[derive(Debug)]
+pub struct TableReads {
+    /// Each folded name has the number of its reads.
+    pub counts: Vec<(String, usize)>,
+    /// No part of the text is planned more often than this.
+    pub copies: usize,
+}
+
+impl TableReads {
+    pub fn of_view(select: &Select) -> Self {
+        Self::of(|weigher| walk::select(&mut select.clone(), weigher))
+    }
+
+    pub fn of_trigger(when: Option<&Expr>, commands: &[TriggerCmd]) -> Self {
+        Self::of(|weigher| {
+            walk::optional(&mut when.cloned().map(Box::new), weigher)?;
+            (commands.iter()).try_for_each(|it| walk::command(&mut it.clone(), weigher))
+        })
+    }
+
+    fn of(walk: impl FnOnce(&mut Weigher) -> Result<()>) -> Self {
+        let mut weigher = Weigher::default();
+        walk(&mut weigher).expect("weighing refuses nothing");
+        let reads = weigher.weight.reads.into_iter();
+        let counts = Vec::from_iter(reads.map(|(name, it)| (name, it.count as usize)));
+        let most = counts.iter().map(|it| it.1).max();
+        let copies = most
+            .filter(|_| !weigher.with_tables.is_empty())
+            .unwrap_or(1);
+        Self { counts, copies }
+    }
+}
+
 /// Sums up during a walk. A WITH table counts as what it reads itself.
 #[derive(Debug, Default)]
 pub(super) struct Weigher {

@@ -16,7 +16,7 @@ use turso_core as tc;
 
 use super::packed::{self, Part, Parts};
 use super::replacement::text;
-use super::{colliding, cycle_guard, recording};
+use super::{colliding, cycle_guard, recording, stepped_cascades};
 use crate::collation::Collation;
 
 /// Opens a database with these functions.
@@ -53,18 +53,21 @@ pub(super) fn add_to(options: tc::OpenOptions) -> tc::Result<tc::OpenOptions> {
         let function = tc::ExternalFunc::new_native_scalar(name.into(), arity, true, function)?;
         options = options.extension_function(function);
     }
-    let compute: Compute = |args| colliding::note(&args[0], &args[1]);
-    let (name, arity) = (colliding::NOTE.into(), FunctionArity::Exact(2));
-    let note = tc::ExternalFunc::new_native_scalar(name, arity, false, Scalar { compute })?;
-    options = options.extension_function(note);
-    let compute: Compute = cycle_guard::guard;
-    let (name, arity) = (cycle_guard::GUARD.into(), FunctionArity::Exact(3));
-    let guard = tc::ExternalFunc::new_native_scalar(name, arity, false, Scalar { compute })?;
-    options = options.extension_function(guard);
-    let (name, arity) = (recording::ROW_ID.into(), FunctionArity::Exact(1));
-    let compute: Compute = |args| recording::row_id(&args[0]);
-    let row_id = tc::ExternalFunc::new_native_scalar(name, arity, false, Scalar { compute })?;
-    Ok(options.extension_function(row_id))
+    let with_state: [(&str, usize, Compute); 5] = [
+        (colliding::NOTE, 2, |args| {
+            colliding::note(&args[0], &args[1])
+        }),
+        (cycle_guard::GUARD, 3, cycle_guard::guard),
+        (recording::ROW_ID, 1, |args| recording::row_id(&args[0])),
+        (stepped_cascades::DOOM, 2, stepped_cascades::doom),
+        (stepped_cascades::DOOMED, 2, stepped_cascades::doomed),
+    ];
+    for (name, arguments, compute) in with_state {
+        let (arity, function) = (FunctionArity::Exact(arguments), Scalar { compute });
+        let function = tc::ExternalFunc::new_native_scalar(name.into(), arity, false, function)?;
+        options = options.extension_function(function);
+    }
+    Ok(options)
 }
 
 #[derive(Debug)]

@@ -15,7 +15,7 @@ use super::Connection;
 use super::edited_schema::Edit;
 use super::held::{RARE_FORM, called_by_index};
 use super::program::{Program, access_paths, has_instruction};
-use crate::error::Result;
+use crate::error::{Error, Result};
 
 /// The statement that takes the place of `plain`, if one does.
 pub(super) fn prepare(
@@ -26,19 +26,28 @@ pub(super) fn prepare(
     if !plain.change_cnt_on || !has_instruction(plain, &["IdxDelete", "Program"]) {
         return Ok(None);
     }
-    let edits = edits(&connection.inner.current_schema(), &Program::of(plain));
+    let edits = edits(&connection.inner.current_schema(), plain);
     if edits.is_empty() {
         return Ok(None);
     }
-    let statement = connection.run_under(edits, |it| Ok(it.inner.prepare(sql)))?;
-    // It fails if the index is the target of an upsert.
-    Ok(statement
-        .ok()
-        .filter(|it| access_paths(it.get_program()) == access_paths(plain)))
+    let statement = connection.run_under(edits, |it| Ok(it.compile_bounded(sql).map(|it| it.0)))?;
+    match statement {
+        Ok(it) => Ok((access_paths(it.get_program()) == access_paths(plain)).then_some(it)),
+        Err(error @ (Error::TooLarge(_) | Error::Overloaded(_))) => Err(error),
+        // It fails if the index is the target of an upsert.
+        Err(_) => Ok(None),
+    }
 }
 
 /// Gives each such index that a program changes its other form.
-fn edits(schema: &Schema, program: &Program) -> Vec<Edit> {
+fn edits(schema: &Schema, plain: &tc::Program) -> Vec<Edit> {
+    // Reading a program takes longer than compiling it, and few schemas have such an index.
+    if !(schema.all_indexes())
+        .any(|it| it.where_clause.is_some() && it.columns.iter().any(may_fail))
+    {
+        return Vec::new();
+    }
+    let program = Program::of(plain);
     let written = BTreeSet::from_iter(program.written.iter().filter(|_| program.deletes_entries));
     let tables = written
         .iter()

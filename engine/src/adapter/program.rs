@@ -164,18 +164,15 @@ pub(super) fn has_instruction(program: &tc::Program, names: &[&str]) -> bool {
 pub(super) fn access_paths(program: &tc::Program) -> Vec<String> {
     let mut paths = Vec::new();
     for (instruction, _) in &program.insns {
-        let printed = format!("{instruction:?}");
-        let words = printed.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
-        let mut words = words.filter(|word| !word.is_empty());
-        while let Some(word) = words.next() {
-            match word {
-                "num_regs" => paths.extend(words.next().map(str::to_owned)),
-                "Rewind" | "Last" | "SorterOpen" | "SeekGE" | "SeekGT" | "SeekLE" | "SeekLT" => {
-                    paths.push(word.to_owned())
-                }
-                _ => {}
-            }
-        }
+        each_word(instruction, |words| match words {
+            ["num_regs", count, ..] => paths.push((*count).to_owned()),
+            [
+                word @ ("Rewind" | "Last" | "SorterOpen" | "SeekGE" | "SeekGT" | "SeekLE"
+                | "SeekLT"),
+                ..,
+            ] => paths.push((*word).to_owned()),
+            _ => {}
+        });
     }
     paths
 }
@@ -188,6 +185,51 @@ struct Scan {
     /// The root page of each cursor that writes, by depth and number.
     cursors: HashMap<(usize, i64), i64>,
     text: String,
+}
+
+/// Passes each word of a printed instruction with those that follow it. The print of one that calls programs is
+/// larger than they are, so it is never held whole.
+fn each_word(instruction: &impl Debug, each: impl FnMut(&[&str])) {
+    let text = String::new();
+    let mut printed = Printed { text, each };
+    write!(printed, "{instruction:?}").ok();
+    printed.pass(0);
+}
+
+/// The end of a print, whose words have not been passed yet.
+struct Printed<F> {
+    text: String,
+    each: F,
+}
+
+impl<F: FnMut(&[&str])> Printed<F> {
+    const BYTES_MAX: usize = 64 << 10;
+    /// A word is passed with at least so many others, and the last of those may be incomplete.
+    const AHEAD: usize = 8;
+
+    /// Passes all but so many words.
+    fn pass(&mut self, kept: usize) {
+        let words = (self.text).split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
+        let words = Vec::from_iter(words.filter(|word| !word.is_empty()));
+        let passed = words.len().saturating_sub(kept);
+        (0..passed).for_each(|at| (self.each)(&words[at..]));
+        let mut rest = words[passed..].join(" ");
+        if words.last().is_some_and(|it| !self.text.ends_with(it)) {
+            rest.push(' ');
+        }
+        self.text = rest;
+    }
+}
+
+impl<F: FnMut(&[&str])> Write for Printed<F> {
+    fn write_str(&mut self, more: &str) -> fmt::Result {
+        let blocks = self.text.len() / Self::BYTES_MAX;
+        self.text.push_str(more);
+        if self.text.len() / Self::BYTES_MAX > blocks {
+            self.pass(Self::AHEAD);
+        }
+        Ok(())
+    }
 }
 
 /// Ends the printing of an instruction with its first word.
@@ -209,13 +251,8 @@ impl Scan {
             "IdxDelete" => self.program.deletes_entries = true,
             "VOpen" => self.program.opens_virtual_table = true,
             "OpenRead" | "OpenWrite" | "ClearBtree" | "NewRowid" | "Function" | "Program" => {
-                let printed = format!("{instruction:?}");
-                let words = printed.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
-                let words: Vec<&str> = words.filter(|word| !word.is_empty()).collect();
                 self.depth = 0;
-                for at in 0..words.len() {
-                    self.words(&words[at..]);
-                }
+                each_word(instruction, |words| _ = self.words(words));
             }
             _ => {}
         }
@@ -267,5 +304,22 @@ impl Scan {
             _ => {}
         }
         Some(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_long_print_gives_each_word_once_with_those_behind_it() {
+        let numbers = Vec::from_iter((0..50_000).map(|it| (it, "a_b")));
+        let mut seen = Vec::new();
+        each_word(&numbers, |words| {
+            if let [number, "a_b", ..] = words {
+                seen.push(number.parse::<i32>().unwrap());
+            }
+        });
+        assert_eq!(seen, Vec::from_iter(0..50_000));
     }
 }

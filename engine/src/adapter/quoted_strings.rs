@@ -14,7 +14,9 @@ impl Connection {
         let compile = |it: &mut Self| it.compile_alone(sql);
         match compile(self) {
             // The engine may reject a foreign key before it has bound the names.
-            Err(Error::Sql { .. }) if self.has_foreign_keys() => self.without_foreign_keys(compile),
+            Err(Error::Sql { .. } | Error::TooLarge(_)) if self.has_foreign_keys() => {
+                self.without_foreign_keys(compile)
+            }
             outcome => outcome,
         }
     }
@@ -26,7 +28,7 @@ impl Connection {
 
     fn compile_alone(&mut self, sql: &str) -> Result<()> {
         held::note_connection(&self.inner);
-        let Err(error) = contain(|| self.inner.prepare(sql).map(drop)) else {
+        let Err(error) = contain(|| Ok(self.compile_bounded(sql).map(drop))).flatten() else {
             return Ok(());
         };
         self.only_planned = matches!(error, Error::Panicked(_));

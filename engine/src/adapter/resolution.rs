@@ -29,6 +29,19 @@ pub(crate) fn is_corrected(name: &str) -> bool {
     names.any(|known| known.eq_ignore_ascii_case(name))
 }
 
+/// Returns the statement that this thread is about to compile, and where its text ends.
+pub(super) fn parse(sql: &str) -> tc::Result<(Option<ast::Cmd>, usize)> {
+    let parsed = SqliteDialect.parse(sql)?;
+    held::note_statement(parsed.0.as_ref());
+    DEFINES_TABLE.set(matches!(
+        parsed.0,
+        Some(ast::Cmd::Stmt(
+            ast::Stmt::CreateTable { .. } | ast::Stmt::AlterTable(_)
+        ))
+    ));
+    Ok(parsed)
+}
+
 /// SQLite's dialect with our functions.
 pub(super) struct OwnDialect {
     corrected: Functions,
@@ -93,15 +106,7 @@ impl Dialect for OwnDialect {
     }
 
     fn parse(&self, sql: &str) -> tc::Result<(Option<ast::Cmd>, usize)> {
-        let parsed = SqliteDialect.parse(sql)?;
-        held::note_statement(parsed.0.as_ref());
-        DEFINES_TABLE.set(matches!(
-            parsed.0,
-            Some(ast::Cmd::Stmt(
-                ast::Stmt::CreateTable { .. } | ast::Stmt::AlterTable(_)
-            ))
-        ));
-        Ok(parsed)
+        parse(sql)
     }
 
     fn random_value(&self, bits: i64) -> Value {

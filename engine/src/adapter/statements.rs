@@ -33,15 +33,27 @@ fn text_bytes_max() -> usize {
     STATEMENT_CACHE_BYTES_MAX.min(crate::memory::limit().unwrap_or(usize::MAX) / 2_048)
 }
 
+/// Returns true for a statement that is kept only until it has run.
+fn is_large(sql: &str, weight: usize) -> bool {
+    sql.len() > LARGE_BYTES || weight > text_bytes_max()
+}
+
 /// Least recently used statements leave first.
 pub(super) struct StatementCache {
     /// A text keeps its place while its statement runs. So few of them need no hash that withstands an attacker.
-    entries: LruCache<String, Option<Box<tc::Statement>>, FxBuildHasher>,
+    entries: LruCache<String, Entry, FxBuildHasher>,
+    /// This is the sum of their weights.
     text_bytes: usize,
     may_have_large: bool,
     pub(super) share: PlanShare,
     /// Those that its statements run inside themselves.
     pub(super) nested: Queries,
+}
+
+struct Entry {
+    statement: Option<Box<tc::Statement>>,
+    /// This is the length of a text whose program is as large as this one with all that it calls.
+    weight: usize,
 }
 
 impl Default for StatementCache {
@@ -58,43 +70,55 @@ impl Default for StatementCache {
 
 impl StatementCache {
     pub(super) fn take(&mut self, sql: &str) -> Option<Box<tc::Statement>> {
-        self.entries.peek_mut(sql)?.take()
+        self.entries.peek_mut(sql)?.statement.take()
+    }
+
+    /// Makes room for a statement whose triggers and actions have programs of this size.
+    pub(super) fn expect(&mut self, sql: &str, called_bytes: usize) {
+        if called_bytes > 0 {
+            self.text_bytes -= self.entries.pop(sql).map_or(0, |it| it.weight);
+            self.add(sql, None, sql.len() + called_bytes / PROGRAM_BYTES_PER_BYTE);
+        }
     }
 
     pub(super) fn put(&mut self, sql: &str, mut statement: Box<tc::Statement>) {
         // The values may be large, and the next user of the connection must not see them.
         statement.clear_bindings();
-        self.may_have_large |= sql.len() > LARGE_BYTES;
-        if let Some(place) = self.entries.get_mut(sql) {
-            *place = Some(statement);
-            return;
+        match self.entries.get_mut(sql) {
+            Some(entry) => entry.statement = Some(statement),
+            None => self.add(sql, Some(statement), sql.len()),
         }
-        while self.is_full_for(sql)
-            && let Some((oldest, _)) = self.entries.pop_lru()
+    }
+
+    fn add(&mut self, sql: &str, statement: Option<Box<tc::Statement>>, weight: usize) {
+        self.may_have_large |= is_large(sql, weight);
+        while self.is_full_for(weight)
+            && let Some((_, oldest)) = self.entries.pop_lru()
         {
-            self.text_bytes -= oldest.len();
+            self.text_bytes -= oldest.weight;
         }
-        self.share.set(self.memory_with(sql));
-        self.text_bytes += sql.len();
-        self.entries.put(sql.to_owned(), Some(statement));
+        self.share.set(self.memory_with(weight));
+        self.text_bytes += weight;
+        self.entries
+            .put(sql.to_owned(), Entry { statement, weight });
     }
 
     pub(super) fn forget_large(&mut self) {
         if std::mem::take(&mut self.may_have_large) {
-            self.entries.retain(|sql, _| sql.len() <= LARGE_BYTES);
-            self.text_bytes = self.entries.iter().map(|(sql, _)| sql.len()).sum();
-            self.share.set(self.memory_with("") - PROGRAM_BYTES);
+            self.entries.retain(|sql, it| !is_large(sql, it.weight));
+            self.text_bytes = self.entries.iter().map(|(_, it)| it.weight).sum();
+            self.share.set(self.memory_with(0) - PROGRAM_BYTES);
         }
     }
 
-    fn is_full_for(&self, sql: &str) -> bool {
+    fn is_full_for(&self, weight: usize) -> bool {
         self.entries.len() >= STATEMENT_CACHE_MAX
-            || self.text_bytes + sql.len() > text_bytes_max()
-            || !self.share.allows(self.memory_with(sql))
+            || self.text_bytes + weight > text_bytes_max()
+            || !self.share.allows(self.memory_with(weight))
     }
 
-    fn memory_with(&self, sql: &str) -> usize {
-        (self.text_bytes + sql.len()) * PROGRAM_BYTES_PER_BYTE
+    fn memory_with(&self, weight: usize) -> usize {
+        (self.text_bytes + weight) * PROGRAM_BYTES_PER_BYTE
             + (self.entries.len() + 1) * PROGRAM_BYTES
     }
 

@@ -12,7 +12,6 @@ use turso_parser::ast::ResolveType;
 
 use super::program::calls_programs;
 use super::statements::first_word;
-use super::translate::from_core_error;
 use super::{Connection, added_columns, held, log_rows, partial_keys, reindex};
 use crate::error::Result;
 
@@ -24,7 +23,11 @@ impl Connection {
         let statement = match is_reindex {
             true => reindex::prepare(self, sql)?,
             false if sql == log_rows::INSERT_LOG_ROW => log_rows::prepare(self)?,
-            false => self.inner.prepare(sql).map_err(from_core_error)?,
+            false => {
+                let (statement, called_bytes) = self.compile_bounded(sql)?;
+                self.cache.expect(sql, called_bytes);
+                statement
+            }
         };
         let was_any_held = held::was_any_held();
         let other = partial_keys::prepare(self, sql, statement.get_program())?;

@@ -108,7 +108,7 @@ pub(super) fn parse_trigger(sql: &str) -> Result<Trigger> {
     }
 }
 
-fn rowid_name(schema: &Schema, table: &str) -> Option<String> {
+pub(super) fn rowid_name(schema: &Schema, table: &str) -> Option<String> {
     let table = schema.get_btree_table(ROOT, table)?;
     let free = names::ROWID_ALIASES
         .into_iter()

@@ -15,7 +15,7 @@ use crate::watchdog::watch;
 
 /// The engine gives this name to each file of a sort, a hash table or an intermediate result.
 const TEMPORARY_FILE: &str = "/tursodb_temp_file";
-const OVERDRAWN: &str = "databases with a size limit may take half of the free space in TMPDIR; sort fewer rows at a time";
+pub(super) const OVERDRAWN: &str = "databases with a size limit may take half of the free space in TMPDIR; sort fewer rows at a time";
 
 type Begun = tc::Result<tc::Completion>;
 

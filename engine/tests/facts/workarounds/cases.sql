@@ -353,6 +353,11 @@ INSERT INTO c VALUES ('1');
 DELETE FROM p;
 SELECT count(*) FROM c; -- engine: 1
 
+-- ## RepeatedPrograms
+-- The engine compiles an action or a trigger once for each way that leads to it.
+-- in: adapter/compiling.rs adapter/compile_cost.rs adapter/stepped_cascades.rs
+-- fact: an_action_and_a_trigger_are_compiled_once_for_each_way_to_them
+
 -- ## AddedKeys
 -- The engine does not check the default of a new column against its parent.
 -- in: threads/keys/added.rs

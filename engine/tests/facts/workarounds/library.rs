@@ -21,6 +21,29 @@ fn a_result_column_loses_its_declared_type() {
 }
 
 #[test]
+fn an_action_and_a_trigger_are_compiled_once_for_each_way_to_them() {
+    let table = |n| {
+        format!(
+            "CREATE TABLE t{n} (id INTEGER PRIMARY KEY, a {0}, b {0})",
+            format!("REFERENCES t{} ON DELETE CASCADE", n - 1)
+        )
+    };
+    let trigger =
+        |n| format!("CREATE TRIGGER g{n} AFTER UPDATE ON t0 BEGIN UPDATE t0 SET v = 0; END");
+    let mut schema = vec!["CREATE TABLE t0 (id INTEGER PRIMARY KEY, v)".to_owned()];
+    schema.extend((1..=4).flat_map(|n| [table(n), trigger(n)]));
+    let dir = directory(&[&schema.join(";")]);
+    let c = bare(dir.path()).unwrap();
+    c.execute("PRAGMA foreign_keys = ON").unwrap();
+    let programs = |sql| {
+        let printed = format!("{:?}", c.prepare(sql).unwrap().get_program().insns);
+        printed.matches("param_registers").count()
+    };
+    assert_eq!(programs("DELETE FROM t0 WHERE id = 1"), 2 + 4 + 8 + 16);
+    assert_eq!(programs("UPDATE t0 SET v = 1"), 4 + 12 + 24 + 24);
+}
+
+#[test]
 fn statistics_outlast_their_table() {
     let dir = directory(&["CREATE TABLE t (a UNIQUE); INSERT INTO t VALUES (1)"]);
     let c = bare(dir.path()).unwrap();

@@ -28,7 +28,7 @@ use crate::workarounds::planner::terms::{
 };
 use crate::workarounds::scope::Scope;
 
-/// The aggregate cannot spill to disk, so a larger LIMIT or OFFSET is left to the engine's sort.
+/// The aggregate gives all its row ids as one text, so a larger LIMIT or OFFSET is left to the engine's sort.
 pub(super) const ROWS_MAX: u32 = 10_000;
 /// Fewer rows are sorted as fast as they are chosen and read again.
 const SORTED_MIN: f64 = 200.0;
