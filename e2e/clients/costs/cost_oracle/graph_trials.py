@@ -29,7 +29,7 @@ from .tables import Protocol
 
 MEMORY_MIB = 256
 # A refusal has one of these codes over Hrana or MySQL, and names a trigger or a key.
-REFUSALS = ("TIDEGATE_TOO_LARGE", "TIDEGATE_OVERLOADED", 1041)
+REFUSALS = ("TIDEGATE_TOO_LARGE", "TIDEGATE_OVERLOADED", 1105, 1205)
 NAMED = re.compile(r"most often: (trigger|key) \w")
 
 
