@@ -106,6 +106,10 @@ impl Duty {
                 _ => limit / 4 * 3,
             };
             let fits = pressure::measure(bytes) + others + bytes <= mark;
+            // A statement that is alone does not wait, but its retry needs the memory of stalled clients.
+            if !fits {
+                super::note_shortage();
+            }
             match fits
                 .then_some(true)
                 .or_else(|| ends_wait(others == 0, began.elapsed()))
@@ -119,7 +123,6 @@ impl Duty {
                 }
                 Some(false) => return None,
                 None => {
-                    super::note_shortage();
                     SLEEPERS.fetch_add(1, Relaxed);
                     std::thread::sleep(POLL);
                     SLEEPERS.fetch_sub(1, Relaxed);
