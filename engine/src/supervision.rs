@@ -32,6 +32,8 @@ const UNASKED_BYTES: usize = 1 << 20;
 const TURN_MAX: Duration = Duration::from_secs(1);
 /// The longest text or blob, as in SQLite.
 const VALUE_BYTES_MAX: usize = 1_000_000_000;
+/// A statement may take so much of its thread's stack. The engine follows a cascade from row to row by recursion.
+const STACK_BYTES_MAX: usize = crate::STACK_BYTES / 4 * 3;
 
 /// Is told the CPU time and the elapsed time of a statement. False stops it.
 pub(crate) type TimeSlice = Box<dyn FnMut(Duration, Duration) -> bool>;
@@ -76,6 +78,9 @@ struct Run {
     /// What it had taken beside its result when the kernel was last asked.
     own_bytes: usize,
     is_out_of_memory: bool,
+    /// Its thread's stack ended at this address when it began.
+    stack: Option<usize>,
+    is_too_deep: bool,
     /// It was stopped while it waited for a turn.
     is_interrupted: bool,
     /// Of the overflow pages that were read last in a row. `None` unless rows are watched.
@@ -105,13 +110,17 @@ pub(crate) fn supervise<T>(statement: impl FnOnce() -> Result<T>) -> Result<T> {
             end_turn();
         }
     }
-    RUN.set(Some(Run::default()));
+    RUN.set(Some(Run {
+        stack: Some(end_of_stack()),
+        ..Run::default()
+    }));
     let _ends = Ends;
     statement().map_err(|error| {
-        let why = with_run(|run| (run.is_out_of_memory, run.is_interrupted));
+        let why = with_run(|run| (run.is_out_of_memory, run.is_too_deep, run.is_interrupted));
         match why.filter(|_| matches!(error, Error::Interrupted | Error::TooLarge(_))) {
-            Some((true, _)) => out_of_memory(),
-            Some((_, true)) => Error::Interrupted,
+            Some((true, ..)) => out_of_memory(),
+            Some((_, true, _)) => too_deep(),
+            Some((.., true)) => Error::Interrupted,
             _ => error,
         }
     })
@@ -295,6 +304,10 @@ impl Run {
 
     #[inline]
     fn should_stop(&mut self) -> bool {
+        if (self.stack).is_some_and(|it| it.abs_diff(end_of_stack()) > STACK_BYTES_MAX) {
+            self.is_too_deep = true;
+            return true;
+        }
         let has_ticked = match self.tick.as_mut().map(Tick::listen) {
             // A few copies of a large value are too many to wait for a tick that may be late.
             Some(Heard::Nothing) if self.large_bytes == 0 && self.own_bytes == 0 => return false,
@@ -375,4 +388,19 @@ pub(crate) fn out_of_memory() -> Error {
                   (node.memory): work on fewer rows or smaller values at a time"
             .into(),
     }
+}
+
+fn too_deep() -> Error {
+    Error::Sql {
+        code: ErrorCode::TooLarge,
+        message: "the statement was stopped because the actions of its foreign keys follow a chain of more than 1,000 rows: \
+                  delete or change the rows in parts, from the last child upwards"
+            .into(),
+    }
+}
+
+/// Returns an address in the frame of the caller, or next to it.
+fn end_of_stack() -> usize {
+    let local = 0_u8;
+    std::ptr::from_ref(&local).addr()
 }

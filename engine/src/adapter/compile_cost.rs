@@ -12,6 +12,7 @@ use turso_core as tc;
 use turso_parser::ast::{
     InsertBody, RefAct, ResolveType, Set, Stmt, TriggerCmd, TriggerEvent, Upsert, UpsertDo,
 };
+use turso_parser::token::TokenType as T;
 
 use crate::ddl::fold;
 use crate::names;
@@ -435,13 +436,22 @@ impl<'s> Walk<'s> {
                 .sum::<usize>()
     }
 
-    /// The engine plans a view or a WITH table anew wherever it is read.
+    /// The engine plans a view or a WITH table anew wherever it is read. A star may stand for all columns that the text reads.
     fn bytes_of_text(&mut self, text: &str, reads: &TableReads) -> usize {
-        let mut bytes = bytes_of_words(text).saturating_mul(reads.copies);
+        let columns: usize = (reads.counts.iter()).map(|it| self.columns_of(&it.0)).sum();
+        let of_stars = (stars(text) * COLUMN_BYTES).saturating_mul(columns);
+        let mut bytes =
+            (bytes_of_words(text).saturating_add(of_stars)).saturating_mul(reads.copies);
         for (name, count) in &reads.counts {
             bytes = bytes.saturating_add(self.bytes_of_read(name).saturating_mul(*count));
         }
         bytes
+    }
+
+    fn columns_of(&self, name: &str) -> usize {
+        let of_table = (self.schema.get_btree_table(ROOT, name)).map(|it| it.columns().len());
+        let of_view = || self.schema.get_view(ROOT, name).map(|it| it.columns.len());
+        of_table.or_else(of_view).unwrap_or(1)
     }
 
     fn bytes_of_read(&mut self, name: &str) -> usize {
@@ -485,6 +495,20 @@ fn replaces(clause: Option<ResolveType>) -> bool {
 
 fn has(columns: &[String], name: &str) -> bool {
     columns.iter().any(|it| names::same(it, name))
+}
+
+/// Counts the results of the form `*` and `table.*`.
+fn stars(text: &str) -> usize {
+    let kinds = Vec::from_iter(words(text).map(|it| it.0));
+    let follows_no_value = |it| {
+        matches!(
+            it,
+            T::TK_SELECT | T::TK_DISTINCT | T::TK_ALL | T::TK_COMMA | T::TK_DOT
+        )
+    };
+    (kinds.array_windows())
+        .filter(|[before, it]| *it == T::TK_STAR && follows_no_value(*before))
+        .count()
 }
 
 /// A long constant is copied into each program.

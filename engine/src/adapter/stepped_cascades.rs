@@ -179,7 +179,7 @@ fn cascade_of(schema: &Schema, name: &str) -> Option<(Cascade, Vec<String>)> {
         RefAct::NoAction => true,
         RefAct::Restrict => !loses_rows(key),
         RefAct::SetNull => {
-            sets_nothing_off(schema, key) && !(loses_rows(key) && may_refuse_null(key))
+            sets_nothing_off(schema, key) && !(loses_rows(key) && may_refuse_null(schema, key))
         }
         RefAct::SetDefault | RefAct::Cascade => false,
     };
@@ -208,13 +208,18 @@ fn sets_nothing_off(schema: &Schema, key: &ResolvedFkRef) -> bool {
 }
 
 /// Returns true if a constraint may refuse NULL in the columns of this key, unless their row is deleted first.
-fn may_refuse_null(key: &ResolvedFkRef) -> bool {
+fn may_refuse_null(schema: &Schema, key: &ResolvedFkRef) -> bool {
     let child = &key.child_table;
+    let indexes = schema.get_indices(ROOT, &child.name);
+    let of_indexes = indexes.filter(|it| it.unique).flat_map(|index| {
+        let keys = index.columns.iter().filter_map(|it| it.expr.as_deref());
+        keys.chain(index.where_clause.as_deref())
+    });
+    let checks = child.check_constraints.iter().map(|it| &it.expr);
+    let texts = Vec::from_iter(checks.chain(of_indexes).map(ToString::to_string));
     key.fk.child_columns.iter().any(|name| {
-        child
-            .get_column(name)
-            .is_none_or(|(_, it)| it.notnull() || it.primary_key())
-            || (child.check_constraints.iter()).any(|it| has_word(&it.expr.to_string(), name))
+        (child.get_column(name)).is_none_or(|(_, it)| it.notnull() || it.primary_key())
+            || texts.iter().any(|it| has_word(it, name))
     })
 }
 

@@ -352,6 +352,7 @@ fn run_parsed(
     if let Stmt::DropTable { tbl_name, .. } = parsed {
         let schema = gate.facts.of_gate();
         rebuilds::check_restricted(connection, schema, tbl_name.name.as_str())?;
+        connection.supervise(Interval::Large);
         return keys::run(connection, schema, statement, Duration::ZERO, run);
     }
     let run = |connection: &mut Connection| match parsed {

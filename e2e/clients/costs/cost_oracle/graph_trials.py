@@ -24,7 +24,7 @@ from harness.usage import cpu_seconds, memory_mib, peak_mib, reset_peak
 
 from .applications import SUFFIXES, schema_files
 from .databases import order
-from .graphs import Generator, Graph, Write, ladder, relay, tangle
+from .graphs import Generator, Graph, Write, ladder, relay, tangle, wide_views
 from .tables import Protocol
 
 MEMORY_MIB = 256
@@ -129,6 +129,29 @@ class Trials:
             session.run("BEGIN")
             require_refusal(session.run, update)
 
+    def follow_chain(self, protocol: Protocol) -> None:
+        """Each row of one table is the child of the row before it."""
+        key = "FOREIGN KEY (up) REFERENCES chain (id) ON DELETE CASCADE"
+        rows = ", ".join(f"({it}, {it - 1})" for it in range(2, 20_001))
+        with self.database(protocol) as (session, _):
+            session.run(f"CREATE TABLE chain (id INTEGER PRIMARY KEY, up INT, {key})")
+            session.script("CREATE INDEX ups ON chain (up)", f"INSERT INTO chain VALUES (1, NULL), {rows}")
+            session.run("DELETE FROM chain WHERE id = 19001")
+            dropping = ["DROP TABLE chain"] if protocol == Protocol.HRANA else []
+            for sql in "DELETE FROM chain WHERE id = 1", *dropping:
+                require_refusal(session.run, sql, re.compile("a chain of more than"))
+                if session.value("SELECT count(*) FROM chain") != 19_000:
+                    raise AssertionError(f"{protocol.value}: a stopped cascade has deleted rows")
+
+    def keep_order(self) -> None:
+        """SQLite deletes this child before a key sets its column to NULL, which a unique index would refuse."""
+        graph = ladder(13, 2)
+        keys = {"r": "REFERENCES t1 ON DELETE CASCADE", "q": "REFERENCES t2 ON DELETE SET NULL"}
+        graph.add_table("child", keys | {"n": "INT"}, [])
+        graph.schema.append("CREATE UNIQUE INDEX lone ON child (n) WHERE q IS NULL")
+        graph.add_rows("child", [["1", "1", "5"], ["2", "NULL", "5"]])
+        self.compare(Protocol.HRANA, graph)
+
     def delete_by_hand(self, protocol: Protocol) -> None:
         """Follows "Cascades and triggers" in docs/limits.md, for a cascade whose order a key can tell."""
         graph = ladder(24, 2)
@@ -198,15 +221,15 @@ def contents(run: Callable[[str], Rows], graph: Graph) -> dict[str, Counter[tupl
     return {table: Counter(map(tuple, run(f"SELECT * FROM {table}"))) for table in graph.tables}
 
 
-def is_refusal(error: SqlError) -> bool:
-    return error.code in REFUSALS and bool(NAMED.search(error.message))
+def is_refusal(error: SqlError, reason: re.Pattern[str] = NAMED) -> bool:
+    return error.code in REFUSALS and bool(reason.search(error.message))
 
 
-def require_refusal(run: Callable[[str], object], sql: str) -> None:
+def require_refusal(run: Callable[[str], object], sql: str, reason: re.Pattern[str] = NAMED) -> None:
     try:
         run(sql)
     except SqlError as error:
-        if is_refusal(error):
+        if is_refusal(error, reason):
             return
         raise
     raise AssertionError(f"the node has not refused: {sql}")
@@ -217,7 +240,7 @@ def fixed_graphs(protocol: Protocol) -> Iterator[Graph]:
         yield from (ladder(tables * factor, keys) for tables, keys in ((16, 2), (20, 2), (24, 2), (16, 4), (25, 1)))
         # A MySQL trigger cannot write its own table, and is interpreted.
         if protocol == Protocol.HRANA:
-            yield from (tangle(6 * factor), tangle(7 * factor), relay(25 * factor))
+            yield from (tangle(6 * factor), tangle(7 * factor), relay(25 * factor), wide_views(40 * factor))
 
 
 def generated(trials: Trials, protocol: Protocol, graphs: int) -> None:
@@ -225,6 +248,7 @@ def generated(trials: Trials, protocol: Protocol, graphs: int) -> None:
         outcome = trials.compare(protocol, graph)
         print(f"{protocol.value:6} {graph.name:36} {outcome:9} {trials.cost}", flush=True)
     trials.delete_by_hand(protocol)
+    trials.follow_chain(protocol)
     for seed in seeds(0, graphs):
         trials.compare(protocol, Generator(protocol, seed).generate())
 
@@ -250,6 +274,7 @@ def main() -> None:
         else:
             trials.plant_wrong_rows()
             trials.other_ways_to_compile()
+            trials.keep_order()
             for protocol in Protocol:
                 generated(trials, protocol, options.count)
         print(dict(trials.counts))

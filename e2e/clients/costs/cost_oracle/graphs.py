@@ -87,6 +87,21 @@ def relay(tables: int) -> Graph:
     return graph
 
 
+def wide_views(columns: int) -> Graph:
+    """Five triggers update their table, and read views whose stars stand for so many columns."""
+    graph = tangle(5)
+    graph.name = f"5 triggers that read {columns} columns"
+    graph.writes = [graph.writes[0]._replace(must_run=columns <= 40)]
+    graph.add_table("wide", {f"c{at}": "INT" for at in range(columns)}, [])
+    queries = "SELECT * FROM wide", "SELECT * FROM v0 UNION ALL SELECT * FROM v0", "SELECT * FROM v1"
+    graph.schema[1:] = [
+        graph.schema[-1],
+        *(f"CREATE VIEW v{at} AS {it}" for at, it in enumerate(queries)),
+        *(it.replace("SET v = 0", "SET v = (SELECT c1 FROM v2)") for it in graph.schema[1:-1]),
+    ]
+    return graph
+
+
 class Generator:
     """In an *orderless* graph, nothing can tell in which order a cascade deletes its rows."""
 

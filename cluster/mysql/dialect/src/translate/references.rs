@@ -25,6 +25,8 @@ const OTHER: &str = "mysql_linked";
 /// Cascades are followed row by row through so many tables in a line, and so many in all.
 pub(super) const DEPTH_MAX: usize = 4;
 pub(super) const CASCADES_MAX: usize = 100;
+/// The tests of those cascades may have so many subqueries, which is less than half of what the gate allows.
+const SELECTS_MAX: usize = 400;
 
 /// What happens to a row: these columns change, or else it is deleted.
 pub(super) type Fate<'t> = Option<&'t [String]>;
@@ -180,6 +182,10 @@ pub(super) fn stop_if(condition: &Sql) -> Sql {
     compose("mysql_forbid({}, {})", &[condition, &error])
 }
 
+fn selects_in(test: &Sql) -> usize {
+    test.to_string().matches("(SELECT ").count()
+}
+
 pub(super) fn any_row(table: &Table, alias: &str, condition: &Sql) -> Sql {
     compose(
         "EXISTS (SELECT 1 FROM {} WHERE {})",
@@ -267,13 +273,28 @@ impl Writer<'_> {
 
     /// True for a row whose deletion would miss a child.
     pub(super) fn misses_child(&self, table: &Table, alias: &str) -> Option<Sql> {
-        self.reaches_unseen((table, alias), None, 0, &mut 0)
+        match self.reaches_unseen((table, alias), None, 0, &mut 0)? {
+            test if selects_in(&test) <= SELECTS_MAX => Some(test),
+            _ => self.may_reach_unseen((table, alias), None),
+        }
+    }
+
+    /// Gives the test that follows no cascade row by row.
+    fn may_reach_unseen(&self, row: (&Table, &str), fate: Fate<'_>) -> Option<Sql> {
+        self.reaches_unseen(row, fate, DEPTH_MAX + 1, &mut 0)
     }
 
     /// Tests that give 1, or fail at a parent whose fate would miss a child.
     fn guards(&self, links: &[Link<'_>], alias: &str, fate: Fate<'_>) -> Vec<Sql> {
-        let (mut tests, mut followed) = (Vec::new(), 0);
-        for link in links {
+        let mut followed = 0;
+        let below = |link| self.cascades_to_unseen((link, alias), fate, 0, &mut followed);
+        let mut further = Vec::from_iter(links.iter().map(below));
+        if further.iter().flatten().map(selects_in).sum::<usize>() > SELECTS_MAX {
+            further.fill(None);
+            further[links.len() - 1] = self.may_reach_unseen((links[0].parent, alias), fate);
+        }
+        let mut tests = Vec::new();
+        for (link, further) in links.iter().zip(further) {
             if link.is_collated() {
                 let unseen = link.exists(0, alias, false);
                 // A child in the same table may be deleted too, so MySQL need not fail.
@@ -284,7 +305,6 @@ impl Writer<'_> {
                     },
                 );
             }
-            let further = self.cascades_to_unseen((link, alias), fate, 0, &mut followed);
             tests.extend(further.as_ref().map(forbid_unseen));
         }
         tests
