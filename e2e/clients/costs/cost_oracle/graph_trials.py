@@ -176,12 +176,19 @@ class Trials:
             keys = self.load_mysql(session, name, file) if protocol == Protocol.MYSQL else self.load(name, file)
             costs = []
             for table, columns in keys.items():
-                sets, named = (", ".join(f"{it} = {it}" for it in columns), f"{columns[0]} IS NULL")
+                # The MySQL listener would not compile an UPDATE that plainly changes nothing.
+                sets, named = ", ".join(f"{it} = coalesce({it}, {it})" for it in columns), f"{columns[0]} IS NULL"
                 for sql in f"DELETE FROM {table} WHERE {named}", f"UPDATE {table} SET {sets} WHERE {named}":
                     session.run("BEGIN")
-                    self.measured(session, sql)
+                    try:
+                        self.measured(session, sql)
+                        costs.append(self.cost)
+                    except SqlError as error:
+                        # SQLite and MySQL 8.4 refuse a key to columns that are not unique as well.
+                        if "foreign key mismatch" not in error.message:
+                            raise
+                        self.counts["skipped"] += 1
                     session.run("ROLLBACK")
-                    costs.append(self.cost)
         dearest = max(costs, key=lambda it: it.seconds)
         print(f"{file.name:26} {len(keys):4} tables, at most {dearest}: {dearest.sql:.60}", flush=True)
         self.counts["answered"] += len(costs)
@@ -278,9 +285,8 @@ def main() -> None:
             for protocol in Protocol:
                 generated(trials, protocol, options.count)
         print(dict(trials.counts))
-        refused = trials.counts.pop("refused", 0)
-        cases = {"compared": trials.counts.total(), "excused": refused}
-        require_compared(cases, skipped_percent_max=0, excused_percent_max=15)
+        cases = {"excused": trials.counts.pop("refused", 0), "skipped": trials.counts.pop("skipped", 0)}
+        require_compared(cases | {"compared": trials.counts.total()}, skipped_percent_max=2, excused_percent_max=15)
 
 
 if __name__ == "__main__":
