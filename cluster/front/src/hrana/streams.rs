@@ -24,10 +24,12 @@ use super::relay::Relay;
 use super::stream::Stream;
 use crate::error::WireError;
 use crate::session::Settings;
-use slots::{Loss, Slot, Slots};
+use slots::{Evictable, Loss, Rank, Slots};
 
 /// Tickets of expired streams that are remembered, to tell their clients what happened.
 const EXPIRED_MAX: usize = 16_384;
+/// An idle stream takes about this much beside its stored SQL.
+const STREAM_BYTES: usize = 2 << 10;
 
 /// The streams of one node.
 pub struct Streams {
@@ -67,7 +69,7 @@ impl Reserved {
 
 #[derive(Default)]
 struct Shelf {
-    slots: Slots,
+    slots: Slots<Slot>,
     /// With the state of those that held nothing else.
     expired: HashMap<Ticket, Option<SessionState>>,
     expired_order: VecDeque<Ticket>,
@@ -75,6 +77,31 @@ struct Shelf {
     unused: VecDeque<Ticket>,
     /// Streams were closed without a record.
     was_cleared: bool,
+}
+
+enum Slot {
+    Idle {
+        stream: Box<Stream>,
+        /// `None` while its client still reads the last answer.
+        since: Option<Instant>,
+    },
+    Busy,
+}
+
+impl Evictable for Slot {
+    fn rank(&self) -> Option<Rank> {
+        let Self::Idle { stream, since } = self else {
+            return None;
+        };
+        let since = since.filter(|_| stream.is_autocommit())?;
+        let loss = match (stream.is_stateless(), stream.session.has_temporary_tables()) {
+            (true, _) => Loss::Nothing,
+            (false, false) => Loss::StoredSql,
+            (false, true) => Loss::TemporaryTables,
+        };
+        let bytes = STREAM_BYTES + stream.stored.kept_bytes();
+        Some(Rank { loss, since, bytes })
+    }
 }
 
 impl Streams {

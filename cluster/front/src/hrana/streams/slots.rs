@@ -6,21 +6,14 @@ use std::time::Instant;
 use tidegate_engine::memory::claims::kept::{Kept, Total};
 
 use crate::hrana::baton::Ticket;
-use crate::hrana::stream::Stream;
-
-/// An idle stream takes about this much beside its stored SQL.
-const STREAM_BYTES: usize = 2 << 10;
 
 /// The streams of all databases that may be evicted.
 static EVICTABLE: Total = Total::new();
 
-pub(super) enum Slot {
-    Idle {
-        stream: Box<Stream>,
-        /// `None` while its client still reads the last answer.
-        since: Option<Instant>,
-    },
-    Busy,
+/// The content of a slot.
+pub(super) trait Evictable {
+    /// Returns `None` if it must not be evicted. The answer counts until it is inserted again.
+    fn rank(&self) -> Option<Rank>;
 }
 
 /// What the client of an evicted stream loses.
@@ -31,23 +24,21 @@ pub(super) enum Loss {
     TemporaryTables,
 }
 
-pub(super) struct Slots {
+pub(super) struct Slots<Slot> {
     all: HashMap<Ticket, (Slot, Option<Rank>)>,
-    /// The idle streams without a transaction.
-    evictable: BTreeSet<Rank>,
+    evictable: BTreeSet<(Rank, Ticket)>,
     memory: Kept,
 }
 
 /// The least of these is evicted first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Rank {
-    loss: Loss,
-    since: Instant,
-    ticket: Ticket,
-    bytes: usize,
+pub(super) struct Rank {
+    pub loss: Loss,
+    pub since: Instant,
+    pub bytes: usize,
 }
 
-impl Default for Slots {
+impl<Slot> Default for Slots<Slot> {
     fn default() -> Self {
         Self {
             all: HashMap::new(),
@@ -57,7 +48,7 @@ impl Default for Slots {
     }
 }
 
-impl Slots {
+impl<Slot: Evictable> Slots<Slot> {
     pub(super) fn len(&self) -> usize {
         self.all.len()
     }
@@ -68,9 +59,9 @@ impl Slots {
 
     pub(super) fn insert(&mut self, ticket: Ticket, slot: Slot) {
         self.remove(&ticket);
-        let rank = Rank::of(ticket, &slot);
+        let rank = slot.rank();
         if let Some(rank) = rank {
-            self.evictable.insert(rank);
+            self.evictable.insert((rank, ticket));
             self.memory.resize(self.memory.bytes() + rank.bytes);
         }
         self.all.insert(ticket, (slot, rank));
@@ -79,7 +70,7 @@ impl Slots {
     pub(super) fn remove(&mut self, ticket: &Ticket) -> Option<Slot> {
         let (slot, rank) = self.all.remove(ticket)?;
         if let Some(rank) = rank {
-            self.evictable.remove(&rank);
+            self.evictable.remove(&(rank, *ticket));
             self.memory.resize(self.memory.bytes() - rank.bytes);
         }
         Some(slot)
@@ -94,31 +85,12 @@ impl Slots {
 
     /// Returns the longest idle one among the streams that lose least.
     pub(super) fn first_to_evict(&self) -> Option<(Ticket, Loss)> {
-        self.evictable.first().map(|rank| (rank.ticket, rank.loss))
+        let (rank, ticket) = self.evictable.first()?;
+        Some((*ticket, rank.loss))
     }
 
     /// Returns true while this database should evict streams for their memory.
     pub(super) fn should_shrink(&self) -> bool {
         self.memory.should_shrink()
-    }
-}
-
-impl Rank {
-    fn of(ticket: Ticket, slot: &Slot) -> Option<Self> {
-        let Slot::Idle { stream, since } = slot else {
-            return None;
-        };
-        let since = since.filter(|_| stream.is_autocommit())?;
-        let loss = match (stream.is_stateless(), stream.session.has_temporary_tables()) {
-            (true, _) => Loss::Nothing,
-            (false, false) => Loss::StoredSql,
-            (false, true) => Loss::TemporaryTables,
-        };
-        Some(Self {
-            loss,
-            since,
-            ticket,
-            bytes: STREAM_BYTES + stream.stored.kept_bytes(),
-        })
     }
 }
