@@ -29,7 +29,7 @@ use super::counts::COUNTS;
 use super::credential::{Credential, check_prepared};
 use super::listener::Place;
 use super::session::Client;
-use super::statement_memory::room_for;
+use super::statement_memory::{room_for, room_to_copy};
 
 /// Time from the first byte to the last of a login.
 const LOGIN_MAX: Duration = Duration::from_secs(10);
@@ -391,8 +391,10 @@ impl Wire {
             let step = left.min(STEP_BYTES);
             if refusal.is_none() {
                 let is_copied = step == left || packet.len() + left > packet.capacity();
-                let bytes = if is_copied { packet.len() + left } else { step };
-                *refusal = room_for(bytes).await.err();
+                *refusal = match is_copied {
+                    true => room_to_copy(packet.len(), packet.len() + left).await.err(),
+                    false => room_for(step).await.err(),
+                };
             }
             if refusal.is_some() && !packet.is_empty() {
                 // The first step holds the types of all parameters.

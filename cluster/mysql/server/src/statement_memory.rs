@@ -80,6 +80,12 @@ pub(super) async fn room_for(bytes: usize) -> Result<(), MysqlError> {
     request_cost::room_for(bytes).await.map_err(refusal)
 }
 
+/// Does the same for a copy of a packet, of which `present` bytes have arrived. Its sender may hold locks.
+pub(super) async fn room_to_copy(present: usize, bytes: usize) -> Result<(), MysqlError> {
+    let admitted = request_cost::admit_beside(present, bytes, true).await;
+    admitted.map(drop).map_err(refusal)
+}
+
 /// Returns the bytes that a statement holds already, and those that it takes when it runs.
 fn cost(statement: &Statement, given: &[Value]) -> (usize, usize) {
     let literals = statement.slots.iter().filter_map(|slot| match slot {
