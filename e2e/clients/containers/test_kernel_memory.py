@@ -121,9 +121,9 @@ class KernelMemory(unittest.TestCase):
 
     def test_sockets_are_counted_and_their_readers_go_on_while_there_is_room(self) -> None:
         links = self.pause_readers(self.ask_over_http, 60)
-        before = self.metric("memory_kernel_bytes")
         self.assertGreater(self.charged("sock"), MIB)
         wait_for("the sockets to be counted", lambda: self.metric("memory_kernel_bytes") > self.charged("sock"))
+        before = self.metric("memory_kernel_bytes")
         for link in links:
             with HTTPResponse(link) as response:
                 response.begin()
