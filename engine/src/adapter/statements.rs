@@ -10,6 +10,7 @@ use tidegate_sql::stored_text::without_comments;
 use turso_core as tc;
 
 use super::kept_queries::Queries;
+use super::program::calls_programs;
 use super::translate::{from_core_error, sql, to_core};
 use super::{Bindings, Row};
 use crate::budget::PlanShare;
@@ -231,10 +232,21 @@ pub(super) fn step_to_end(
             }
             tc::StepResult::IO | tc::StepResult::Yield => statement._io().step()?,
             tc::StepResult::Sleep { duration } => std::thread::sleep(duration),
+            tc::StepResult::Busy if is_stopped_in_callee(statement) => {
+                statement.reset_best_effort();
+                return Err(tc::LimboError::Interrupt);
+            }
             tc::StepResult::Busy => return Err(tc::LimboError::Busy),
             tc::StepResult::Interrupt => return Err(tc::LimboError::Interrupt),
         }
     }
+}
+
+/// The engine answers "busy" when a trigger or an action is interrupted, and leaves the statement running. A statement
+/// that has the write lock waits for no other.
+fn is_stopped_in_callee(statement: &tc::Statement) -> bool {
+    let program = statement.get_program();
+    program.connection.is_in_write_tx() && calls_programs(program)
 }
 
 #[cfg(test)]

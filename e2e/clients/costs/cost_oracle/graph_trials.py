@@ -146,6 +146,7 @@ class Trials:
     def keep_order(self) -> None:
         """SQLite deletes this child before a key sets its column to NULL, which a unique index would refuse."""
         graph = ladder(13, 2)
+        graph.rows[2] = "INSERT INTO t2 VALUES (1, NULL, 1), (2, 2, 2)"
         keys = {"r": "REFERENCES t1 ON DELETE CASCADE", "q": "REFERENCES t2 ON DELETE SET NULL"}
         graph.add_table("child", keys | {"n": "INT"}, [])
         graph.schema.append("CREATE UNIQUE INDEX lone ON child (n) WHERE q IS NULL")
