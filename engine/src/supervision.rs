@@ -304,8 +304,9 @@ impl Run {
 
     #[inline]
     fn should_stop(&mut self) -> bool {
-        if (self.stack).is_some_and(|it| it.abs_diff(end_of_stack()) > STACK_BYTES_MAX) {
-            self.is_too_deep = true;
+        self.is_too_deep |=
+            (self.stack).is_some_and(|it| it.abs_diff(end_of_stack()) > STACK_BYTES_MAX);
+        if self.is_too_deep {
             return true;
         }
         let has_ticked = match self.tick.as_mut().map(Tick::listen) {

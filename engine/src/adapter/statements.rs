@@ -242,8 +242,8 @@ pub(super) fn step_to_end(
     }
 }
 
-/// The engine answers "busy" when a trigger or an action is interrupted, and leaves the statement running. A statement
-/// that has the write lock waits for no other.
+/// The engine takes an interrupted trigger or action for busy. It ends the statement only if it retries, and the reason
+/// still holds. A statement that has the write lock waits for no other.
 fn is_stopped_in_callee(statement: &tc::Statement) -> bool {
     let program = statement.get_program();
     program.connection.is_in_write_tx() && calls_programs(program)
