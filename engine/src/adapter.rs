@@ -33,6 +33,7 @@ mod cycle_triggers;
 pub(crate) mod data_file;
 mod dependent;
 mod dialect;
+mod doomed_rows;
 mod edited_schema;
 pub(crate) mod functions;
 mod growth;
@@ -40,6 +41,7 @@ mod header;
 mod held;
 mod held_frames;
 mod inner_queries;
+mod instructions;
 mod interrupt;
 mod join;
 pub(crate) mod journal;
@@ -752,7 +754,7 @@ impl Connection {
             .nested
             .lent_to(|| Self::with_inner_queries(|| contain(run)));
         json::shrink_cache();
-        stepped_cascades::forget();
+        doomed_rows::forget();
         (self.kept_rows, self.counted) = (kept_rows, counted);
         self.is_half_written |= matches!(
             driven,

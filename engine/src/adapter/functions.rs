@@ -16,7 +16,7 @@ use turso_core as tc;
 
 use super::packed::{self, Part, Parts};
 use super::replacement::text;
-use super::{colliding, cycle_guard, recording, stepped_cascades};
+use super::{colliding, cycle_guard, doomed_rows, recording};
 use crate::collation::Collation;
 
 /// Opens a database with these functions.
@@ -59,8 +59,8 @@ pub(super) fn add_to(options: tc::OpenOptions) -> tc::Result<tc::OpenOptions> {
         }),
         (cycle_guard::GUARD, 3, cycle_guard::guard),
         (recording::ROW_ID, 1, |args| recording::row_id(&args[0])),
-        (stepped_cascades::DOOM, 2, stepped_cascades::doom),
-        (stepped_cascades::DOOMED, 2, stepped_cascades::doomed),
+        (doomed_rows::DOOM, 2, doomed_rows::doom),
+        (doomed_rows::DOOMED, 2, doomed_rows::doomed),
     ];
     for (name, arguments, compute) in with_state {
         let (arity, function) = (FunctionArity::Exact(arguments), Scalar { compute });

@@ -14,7 +14,8 @@ use turso_parser::ast::Expr;
 use super::Connection;
 use super::edited_schema::Edit;
 use super::held::{RARE_FORM, called_by_index};
-use super::program::{Program, access_paths, has_instruction};
+use super::instructions::{access_paths, has_instruction};
+use super::program::Program;
 use crate::error::{Error, Result};
 
 /// The statement that takes the place of `plain`, if one does.

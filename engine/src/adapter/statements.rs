@@ -9,8 +9,8 @@ use tidegate_sql::ErrorCode;
 use tidegate_sql::stored_text::without_comments;
 use turso_core as tc;
 
+use super::instructions::calls_programs;
 use super::kept_queries::Queries;
-use super::program::calls_programs;
 use super::translate::{from_core_error, sql, to_core};
 use super::{Bindings, Row};
 use crate::budget::PlanShare;

@@ -6,7 +6,6 @@
 //!
 //! SQLite goes depth first. The steps are used only where that order cannot show.
 
-use std::cell::RefCell;
 use std::sync::Arc;
 
 use petgraph::algo::kosaraju_scc;
@@ -17,6 +16,7 @@ use tc::schema::{BTreeTable, ForeignKey, ResolvedFkRef, Schema};
 use turso_core as tc;
 use turso_parser::ast::{RefAct, Stmt, TriggerEvent};
 
+use super::doomed_rows::{DOOM, DOOMED};
 use super::edited_schema::Edit;
 use super::watch::{parse_trigger, rowid_name};
 use crate::ddl::fold;
@@ -26,39 +26,8 @@ use crate::stored_text::{unquoted, words};
 
 const ROOT: tc::NamespaceId = tc::NamespaceId::ROOT;
 
-/// `doom(table, rowid)` notes a row. With NULL it forgets those of the table.
-pub(super) const DOOM: &str = "_tidegate_doom";
-/// `doomed(table, place)` gives the id of a noted row, or NULL behind the last.
-pub(super) const DOOMED: &str = "_tidegate_doomed";
-
-thread_local! {
-    static ROWS: RefCell<FxHashMap<i64, Vec<i64>>> = RefCell::default();
-}
-
 /// The tables that lose rows, and the keys by which they do. The statement's own table is the first.
 type Cascade = DiGraph<Arc<BTreeTable>, ResolvedFkRef>;
-
-/// Implements [`DOOM`].
-pub(super) fn doom(args: &[tc::Value]) -> tc::Value {
-    let table = args[0].as_int().unwrap_or_default();
-    ROWS.with_borrow_mut(|rows| match args[1].as_int() {
-        Some(id) => rows.entry(table).or_default().push(id),
-        None => drop(rows.remove(&table)),
-    });
-    tc::Value::Null
-}
-
-/// Implements [`DOOMED`].
-pub(super) fn doomed(args: &[tc::Value]) -> tc::Value {
-    let [table, place] = [0, 1].map(|at| args[at].as_int().unwrap_or_default());
-    let id = ROWS.with_borrow(|rows| rows.get(&table)?.get(place as usize).copied());
-    id.map_or(tc::Value::Null, tc::Value::from_i64)
-}
-
-/// Forgets the rows that a failed statement has left on this thread.
-pub(super) fn forget() {
-    ROWS.with_borrow_mut(FxHashMap::clear);
-}
 
 /// Returns the edits under which a statement runs in steps, or none if it cannot.
 pub(super) fn edits(schema: &Schema, statement: &Stmt) -> Result<Vec<Edit>> {

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use turso_core as tc;
 use turso_parser::ast::ResolveType;
 
-use super::program::calls_programs;
+use super::instructions::calls_programs;
 use super::statements::first_word;
 use super::{Connection, added_columns, held, log_rows, partial_keys, reindex};
 use crate::error::Result;

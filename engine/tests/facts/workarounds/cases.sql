@@ -154,7 +154,7 @@ SELECT a ->> 0 FROM t ORDER BY 1; -- engine: -1
 
 -- ## PartialKeys
 -- The engine computes the key of a row that is outside a partial index.
--- in: adapter/partial_keys.rs adapter/program.rs#access_paths
+-- in: adapter/partial_keys.rs adapter/instructions.rs#access_paths
 CREATE TABLE t (a);
 CREATE INDEX i ON t (json_extract(a, '$.k')) WHERE json_valid(a);
 INSERT INTO t VALUES ('{}');
@@ -355,7 +355,7 @@ SELECT count(*) FROM c; -- engine: 1
 
 -- ## RepeatedPrograms
 -- The engine compiles an action or a trigger once for each way that leads to it.
--- in: adapter/compiling.rs adapter/compile_cost.rs adapter/stepped_cascades.rs
+-- in: adapter/compiling.rs adapter/compile_cost.rs adapter/stepped_cascades.rs adapter/doomed_rows.rs
 -- fact: an_action_and_a_trigger_are_compiled_once_for_each_way_to_them
 
 -- ## AddedKeys
