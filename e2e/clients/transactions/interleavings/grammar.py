@@ -113,7 +113,9 @@ class Grammar:
         random, number = self.random, next(self.numbers)
         roles = {Role.READ, Role.LOCK, Role.WRITE, Role.SCHEMA}
         if session in self.passers or self.happens(self.singles):
-            return [Step(session, number, (self.statement(session, roles),))]
+            lone = self.statement(session, roles)
+            # Outside a transaction, the subquery of a SET is a plain read: it can keep no lock for a later write.
+            return [Step(session, number, (replace(lone, keys=()) if lone.feature == "set" else lone,))]
         begin = random.choice(self.begins)
         if self.mode.is_mysql:
             # There a schema statement commits.
