@@ -28,8 +28,19 @@ class FirstSnapshot:
         self.tables = sorted(words & {*KEY_COLUMNS, "log"})
         self.rows: dict[str, Answer] | None = None
         self.written: dict[Event, set[Hashable]] = {}
+        self.weights: dict[tuple[str, str], object] = {}
         # An own row has had a unique value that another row has in the snapshot.
         self.has_collided = False
+
+    def key_of(self, table: str, row: Row) -> Hashable:
+        """Texts are the same key if the collation of the first column gives them the same weights."""
+        if not isinstance(row[0], str):
+            return table, row[: KEY_COLUMNS[table]]
+        if (table, row[0]) not in self.weights:
+            collation = self.outside.ask(f"SHOW FULL COLUMNS FROM {table}").rows[0][2]
+            sql = f"SELECT HEX(WEIGHT_STRING(RTRIM(_utf8mb4 {row[0]!r}) COLLATE {collation}))"
+            ((self.weights[table, row[0]],),) = self.outside.ask(sql).rows
+        return table, self.weights[table, row[0]]
 
     def take(self) -> None:
         """Takes the snapshot, unless an earlier read has."""
@@ -42,7 +53,7 @@ class FirstSnapshot:
             sql = f"SELECT * FROM {table}"
             committed = self.outside.ask(sql)
             differing = set() if committed.error else set(session.ask(sql).rows) ^ set(committed.rows)
-            self.written[event] |= {key_of(table, row) for row in differing}
+            self.written[event] |= {self.key_of(table, row) for row in differing}
 
     def answers(self, event: Event, session: Connection) -> list[Answer]:
         """Returns nothing if a table has changed its form.
@@ -54,7 +65,7 @@ class FirstSnapshot:
         writes = [it for it in effective if it.statement.role is Role.WRITE and it.answer.changed]
         replaced = [key for it in writes if it.statement.feature == "replace" for key in it.statement.keys]
         also = {
-            key_of(key.table, row)
+            self.key_of(key.table, row)
             for key in replaced
             for row in session.ask(f"SELECT * FROM {key.table} WHERE {key.condition}").rows
         }
@@ -87,8 +98,8 @@ class FirstSnapshot:
             return None
         if table not in KEY_COLUMNS:
             return [*first.rows, *(Counter(present) - Counter(committed.rows)).elements()]
-        rows = [row for row in first.rows if key_of(table, row) not in own]
-        rows += [row for row in present if key_of(table, row) in own]
+        rows = [row for row in first.rows if self.key_of(table, row) not in own]
+        rows += [row for row in present if self.key_of(table, row) in own]
         if table in WITH_UNIQUE:
             values = [folded(row[1]) for row in rows if row[1] is not None]
             self.has_collided |= len(set(values)) < len(values)
@@ -98,7 +109,3 @@ class FirstSnapshot:
 def folded(value: object) -> object:
     """Returns the same for texts that the scripts' collations may take for equal."""
     return value.lower().replace("é", "e").replace("ó", "o") if isinstance(value, str) else value
-
-
-def key_of(table: str, row: Row) -> Hashable:
-    return table, row[: KEY_COLUMNS[table]]
