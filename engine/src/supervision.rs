@@ -78,6 +78,10 @@ struct Run {
     /// What it had taken beside its result when the kernel was last asked.
     own_bytes: usize,
     is_out_of_memory: bool,
+    /// The memory that it lacked was held by other work, so a retry can succeed.
+    is_crowded_out: bool,
+    /// The size of its largest parameter, if that [`is_large`].
+    parameter_bytes: usize,
     /// Its thread's stack ended at this address when it began.
     stack: Option<usize>,
     is_too_deep: bool,
@@ -169,7 +173,10 @@ pub(crate) fn note_page(overflow_bytes: usize, chain_goes_on: bool) -> bool {
 
 /// The statement has a parameter that [`is_large`].
 pub(crate) fn note_parameter(bytes: usize) {
-    with_run(|run| run.note_large(bytes));
+    with_run(|run| {
+        run.parameter_bytes = run.parameter_bytes.max(bytes);
+        run.note_large(bytes)
+    });
 }
 
 /// The statement reads through a page cache of this size. A large row that is found there is not read from a file, and
@@ -286,14 +293,21 @@ impl Run {
             let Some(turn) = Duty::for_statement(next, limit, is_stopped) else {
                 self.is_interrupted = is_stopped();
                 self.is_out_of_memory = !self.is_interrupted;
+                self.is_crowded_out = true;
                 self.kill.take_if(|it| it.is_killed());
                 return false;
             };
             TURN.set(Some((turn, Instant::now())));
         }
-        self.is_out_of_memory |= own > allowance(limit)
+        if own > allowance(limit)
             && resident_bytes() + next > ceiling(limit)
-            && measure(next) + next > ceiling(limit);
+            && measure(next) + next > ceiling(limit)
+        {
+            self.is_out_of_memory = true;
+            // Only a parameter tells how much a statement needs in all. Its request holds it twice more.
+            self.is_crowded_out = self.parameter_bytes > 0
+                && memory::fits_idle_node(own + next + 2 * self.parameter_bytes);
+        }
         !self.is_out_of_memory
     }
 
@@ -383,6 +397,14 @@ fn allowance(limit: usize) -> usize {
 
 /// An error of the statement, so that its client is told if the transaction ended with it.
 pub(crate) fn out_of_memory() -> Error {
+    if with_run(|run| run.is_crowded_out) == Some(true) {
+        return Error::Sql {
+            code: ErrorCode::Overloaded,
+            message: "the statement was stopped because other requests hold the memory that it needs (node.memory): \
+                      try again"
+                .into(),
+        };
+    }
     Error::Sql {
         code: ErrorCode::TooLarge,
         message: "the statement was stopped because it needs more memory than this node has free \

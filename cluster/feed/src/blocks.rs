@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use tidegate_engine::change::Touched;
+use tidegate_engine::memory::claims::kept::{Kept, Total};
 use tidegate_engine::{ReadView, Result, Seq};
 
 use crate::filter::Filter;
@@ -18,10 +19,15 @@ const BLOCK: u64 = 256;
 const BLOCKS_MAX: usize = 4_096;
 /// A block that ends a large batch of a replica has more keys than this, and is not kept.
 const BLOCK_KEYS_MAX: usize = 4_096;
+/// A table's entry in a block takes about so many bytes beside its name and keys.
+const TABLE_BYTES: usize = 128;
+
+/// The blocks of all databases have this total.
+static BLOCKS: Total = Total::new();
 
 /// For one open database, whose log never changes below its head. By the position before each block.
 #[derive(Default)]
-pub(crate) struct Blocks(Mutex<BTreeMap<u64, Arc<Touched>>>);
+pub(crate) struct Blocks(Mutex<BTreeMap<u64, (Arc<Touched>, Kept)>>);
 
 impl Blocks {
     /// What [`ReadView::touched`] returns, for the tables of `filter`. `from` must not be below the floor.
@@ -52,18 +58,21 @@ impl Blocks {
     /// A block, or a part of one.
     fn part(&self, view: &mut ReadView<'_>, start: u64, end: u64) -> Result<Arc<Touched>> {
         let is_whole = end - start == BLOCK;
-        let kept = self.0.lock().get(&start).cloned();
+        let kept = self.0.lock().get(&start).map(|it| it.0.clone());
         if let Some(kept) = kept.filter(|_| is_whole) {
             return Ok(kept);
         }
         let read = Arc::new(view.touched(Seq::new(start), Seq::new(end))?);
         let keys: usize = read.values().map(Vec::len).sum();
         if is_whole && keys <= BLOCK_KEYS_MAX {
+            let names: usize = read.keys().map(|it| TABLE_BYTES + it.len()).sum();
+            let mut memory = BLOCKS.holder();
+            memory.resize(names + keys * size_of::<i64>());
             let mut blocks = self.0.lock();
-            blocks.insert(start, read.clone());
-            if blocks.len() > BLOCKS_MAX {
-                blocks.pop_first();
-            }
+            blocks.insert(start, (read.clone(), memory));
+            while (blocks.len() > BLOCKS_MAX || BLOCKS.exceeds_assured())
+                && blocks.pop_first().is_some()
+            {}
         }
         Ok(read)
     }

@@ -30,6 +30,7 @@ pub mod error;
 mod excess;
 pub mod freshness;
 pub mod guards;
+mod heads;
 pub mod hrana;
 pub mod kill;
 pub mod listener;

@@ -28,11 +28,13 @@ use tidegate_node::tasks::Tasks;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio_util::io::InspectReader;
 use tokio_util::task::task_tracker::TaskTrackerToken;
 
 use super::eager::eagerly;
 use super::error::WireError;
 use super::excess::Excess;
+use super::heads::Head;
 use super::reply::{Continued, error_reply};
 use super::results::Watched;
 use super::seats::Seat;
@@ -409,8 +411,12 @@ where
     let used = was_used.clone();
     let is_endless = Arc::new(AtomicBool::new(false));
     let endless = is_endless.clone();
+    let head = Arc::new(Head::default());
+    let (socket, served_head) = (InspectReader::new(socket, head.counter()), head.clone());
     let service = service_fn(move |request| {
         used.store(true, Ordering::Relaxed);
+        let head = served_head.clone();
+        head.end();
         let (request, unread) = Unread::lend(request);
         let answer = routes.answer(request, &place);
         let is_drained = routes
@@ -429,7 +435,12 @@ where
             if reply.extensions().get::<Endless>().is_some() {
                 endless.store(true, Ordering::Relaxed);
             }
-            Ok::<_, Infallible>(unread.settle(reply).await)
+            let reply = unread.settle(reply).await;
+            // No head follows a reply that closes or upgrades the connection.
+            if !reply.headers().contains_key(header::CONNECTION) {
+                head.begin();
+            }
+            Ok::<_, Infallible>(reply)
         }
     });
     let connection = http1::Builder::new()
@@ -442,6 +453,10 @@ where
     let mut connection = std::pin::pin!(connection);
     let mut ended = tokio::select! {
         ended = eagerly(connection.as_mut()) => Some(ended),
+        () = head.refused() => {
+            tracing::debug!("a connection was closed: the node has no memory for its long head");
+            return;
+        }
         () = stopping.cancelled() => None,
         () = removal.cancelled() => None,
     };

@@ -26,8 +26,6 @@ const WAIT_MAX: Duration = Duration::from_millis(250);
 /// Behind the reply: the longest silence, and the time for all of it.
 const SILENCE_MAX: Duration = Duration::from_secs(1);
 const LINGER_MAX: Duration = Duration::from_secs(5);
-/// A body of at most this size fits into the buffer that every connection has.
-const BUFFERED_BYTES: u64 = 8 << 10;
 
 /// What a handler leaves of a body.
 pub struct Unread {
@@ -49,7 +47,7 @@ impl Unread {
         let unread = Self {
             rest,
             is_held_back,
-            grows_buffer: length.is_none_or(|bytes| bytes > BUFFERED_BYTES),
+            grows_buffer: length.is_none_or(|bytes| bytes > capacity::BUFFERED_BYTES as u64),
         };
         let request = request.map(|body| Body::new(Lent(Some((body, back)))));
         (request, unread)

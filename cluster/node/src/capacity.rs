@@ -33,6 +33,8 @@ const MEMORY_PER_DATABASE: u64 = 32 << 20;
 
 /// An idle connection takes about this much.
 const CONNECTION_BYTES: usize = 32 << 10;
+/// Every connection has a buffer for a head, a body or a packet of this size.
+pub const BUFFERED_BYTES: usize = 8 << 10;
 
 static BUDGET: OnceLock<Budget> = OnceLock::new();
 static HAS_DATABASES: Once = Once::new();
@@ -87,6 +89,11 @@ pub fn exhausted() -> &'static str {
 /// Returns whether the node has memory for connections to grow.
 pub fn connections_may_grow() -> bool {
     CONNECTION_MEMORY.has_room(0)
+}
+
+/// Returns true while connections hold more than their assured share in a node that is full.
+pub fn are_connections_overdrawn() -> bool {
+    CONNECTION_MEMORY.is_overdrawn()
 }
 
 fn connections_max() -> usize {

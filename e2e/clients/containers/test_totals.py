@@ -6,7 +6,9 @@ import socket
 import struct
 import unittest
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from select import select
 from typing import Any
 
 from harness.hrana import CLOSE, Client, Hrana, Request, execute
@@ -139,6 +141,31 @@ class Totals(unittest.TestCase):
                     break
         self.assertIn("node.memory", message)
         self.assertEqual(self.client.run("SELECT 1"), [(1,)])
+
+    def test_long_heads_on_open_connections_are_refused(self) -> None:
+        links = [self.connect() for _ in range(2500)]
+        self.assertEqual(self.client.run("SELECT 1"), [(1,)])
+        for link in links:
+            with suppress(BrokenPipeError, ConnectionResetError):
+                link.sendall(f"GET /version HTTP/1.1\r\nHost: {HOST}\r\nCookie: {'x' * 60_000}".encode())
+        self.assertEqual(self.client.run("SELECT 1"), [(1,)])
+        wait_for("the last connection to be closed", lambda: select([links[-1]], [], [], 0)[0])
+
+    def test_large_writes_of_a_crowd_are_never_told_that_they_cannot_fit(self) -> None:
+        def write(_: int) -> str:
+            with MySql(self.node.mysql_port) as session:
+                try:
+                    session.run(f"INSERT INTO t VALUES ('{'x' * 8 * 10**6}')")
+                except SqlError as error:
+                    return error.message
+                except OSError:
+                    return "the connection was closed"
+            return ""
+
+        with ThreadPoolExecutor(8) as pool:
+            messages = list(pool.map(write, range(32)))
+        self.assertEqual([it for it in messages if "TOO_LARGE" in it or "for one" in it], [])
+        self.assertEqual(self.client.run("SELECT count(*) FROM t"), [(messages.count(""),)])
 
     def test_subscribers_that_do_not_read_share_a_total(self) -> None:
         self.client.run("INSERT INTO t SELECT hex(randomblob(500)) FROM generate_series(1, 10000)")

@@ -21,6 +21,7 @@ use tidegate_mysql_functions::errors;
 use tidegate_mysql_wire::login::{Hello, Login, NONCE, PLUGIN, PROVEN, SAY_IT, proves};
 use tidegate_mysql_wire::packet::{HEAD, PIECE_MAX, Packets, read_head};
 use tidegate_mysql_wire::{charsets, login, reply};
+use tidegate_node::capacity::{BUFFERED_BYTES, are_connections_overdrawn};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
 
 use super::MysqlServer;
@@ -39,6 +40,9 @@ const LOGIN_BYTES_MAX: usize = 64 << 10;
 /// libmariadb logs in with this when it could not load [`PLUGIN`], as happens while another of its threads does. It
 /// must be asked to change, even without a password: it answers an OK with another empty packet.
 const PLACEHOLDER_PLUGIN: &str = "dummy_fallback_auth";
+
+/// A packet that waits for memory asks again after this time.
+const ROOM_POLL: Duration = Duration::from_millis(20);
 
 /// Read from a socket at once.
 const READ_BYTES: usize = 8 << 10;
@@ -367,6 +371,10 @@ impl Wire {
                 return Err(MysqlError::of(errors::NET_PACKET_TOO_LARGE, message).into());
             }
             refusal = refusal.or_else(|| reserve(length).err());
+            // Packets below a step claim nothing, but all connections may send one at the same time.
+            while (BUFFERED_BYTES..=STEP_BYTES).contains(&total) && are_connections_overdrawn() {
+                Box::pin(tokio::time::sleep(ROOM_POLL)).await;
+            }
             COUNTS
                 .bytes_received
                 .fetch_add(length as u64 + 4, Ordering::Relaxed);

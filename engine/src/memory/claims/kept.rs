@@ -69,6 +69,11 @@ impl Total {
         pressure::limit().is_some_and(|limit| self.bytes.load(Relaxed) > limit / AMPLE_DIVISOR)
     }
 
+    /// Returns true while it has more than is assured. A cache stays below that.
+    pub fn exceeds_assured(&self) -> bool {
+        self.limit_beyond_assured(0).is_some()
+    }
+
     /// Returns true while it has more than is assured, in a process that is full.
     pub fn is_overdrawn(&self) -> bool {
         let limit = self.limit_beyond_assured(0);
