@@ -62,7 +62,7 @@ def mariadb(*arguments: str) -> Iterator[MariaDB]:
 
 
 class MySql8(Server):
-    def __init__(self) -> None:
+    def __init__(self, *arguments: str) -> None:
         super().__init__("MySQL")
         common = [f"{MYSQL8}/mysqld", "--no-defaults", f"--user={getpass.getuser()}"]
         common += [f"--datadir={self.directory}/data", f"--tmpdir={self.directory}", "--innodb-redo-log-capacity=8M"]
@@ -70,7 +70,7 @@ class MySql8(Server):
         setup = self.directory / "setup.sql"
         setup.write_text("CREATE DATABASE tidegate;\n")
         self.command = [*common, f"--socket={self.directory}/socket", f"--init-file={setup}", "--loose-mysqlx=OFF"]
-        self.command += [f"--bind-address={HOST}", f"--port={self.mysql_port}"]
+        self.command += [f"--bind-address={HOST}", f"--port={self.mysql_port}", *arguments]
 
     def is_ready(self) -> bool:
         try:
@@ -84,6 +84,18 @@ class MySql8(Server):
         self.wait_ready()
         with MySql(self.mysql_port, user="root", password="") as root:
             root.script("CREATE USER app IDENTIFIED BY 'secret'", "GRANT ALL ON tidegate.* TO app")
+
+
+@contextmanager
+def mysql8(*arguments: str) -> Iterator[MySql8]:
+    """Starts the reference of an oracle, which keeps no log and syncs nothing. Exits with 77 if it is not installed."""
+    if not MYSQL8.exists():
+        print("MySQL 8.4 is not installed: run .ci/install")
+        raise SystemExit(77)
+    volatile = ["--skip-log-bin", "--innodb-flush-log-at-trx-commit=0", "--innodb-flush-method=nosync"]
+    with MySql8(*volatile, "--innodb-file-per-table=OFF", "--performance-schema=OFF", *arguments) as server:
+        server.admit_app()
+        yield server
 
 
 class MySql(Session):

@@ -1,4 +1,4 @@
-"""Runs generated stored programs on MariaDB and on TIDEGATE_BIN, and compares rows, counts and error numbers.
+"""Runs generated stored programs on MySQL 8.4 and on TIDEGATE_BIN, and compares rows, counts and error numbers.
 
 Odd seeds run through the replica. Triggers note their order in a table. A failure is shrunk to a short script.
 """
@@ -16,19 +16,17 @@ from typing import NamedTuple, TypeVar
 
 from harness.cases import require_compared
 from harness.copies import checked_pair
-from harness.mysql import MySql, mariadb
+from harness.mysql import MySql, mysql8
 from harness.servers import QUIET
 from harness.sizes import first_seed, repeat, sized
 from moving import Outcome, outcome
 from random_programs import RESET, Grammar, Step, without_identical_rows
 
 T = TypeVar("T")
-MARIADB = ("--innodb-log-file-size=16M", "--innodb-file-per-table=0", "--innodb-flush-method=nosync", "--debug-no-sync")
+MYSQL = ("--local-infile=ON",)
 # After this time, the shortest script so far is reported.
 SHRINKING_SECONDS = 30
 COUNTED = ("INSERT", "UPDATE", "DELETE", "REPLACE", "LOAD", "EXECUTE", "CREATE TABLE copied", "CREATE TEMPORARY")
-# MariaDB has its own number for a failed CHECK.
-SYNONYMS = {"error 4025": "error 3819"}
 # A statement that both reject for its syntax, or for a missing table or routine, tests nothing.
 REJECTIONS = ("error 1064", "error 1146", "error 1305")
 # The engine checks foreign keys when a statement ends, so another fault of that statement is reported first.
@@ -55,7 +53,7 @@ class Comparison:
     def of_seed(self, seed: int) -> Difference | None:
         script = Grammar(seed).script()
         found = self.difference(script)
-        if found and re.fullmatch(r"(REPLACE|LOAD|EXECUTE).*: success here, success on MariaDB", found.kind):
+        if found and re.fullmatch(r"(REPLACE|LOAD|EXECUTE).*: success here, success on MySQL", found.kind):
             self.counts["scripts repeated without identical rows"] += 1
             self.cases = Counter(excused=1)
             return self.difference(without_identical_rows(script))
@@ -69,8 +67,8 @@ class Comparison:
                 # Unlike equality, the text tells 1.0 from 1.00.
                 if repr(ours) != repr(theirs) and (ours, theirs) not in OVERTAKEN:
                     verb = re.split(r" [^A-Z]", script[at].sql)[0]
-                    kind = f"{verb}: {ending(ours)} here, {ending(theirs)} on MariaDB"
-                    detail = f"-- here    {ours} {message}\n-- MariaDB {theirs} {their_message}"
+                    kind = f"{verb}: {ending(ours)} here, {ending(theirs)} on MySQL"
+                    detail = f"-- here    {ours} {message}\n-- MySQL   {theirs} {their_message}"
                     return Difference(kind, script[: at + 1], detail)
                 is_rejected = ending(theirs) in REJECTIONS
                 self.cases["excused" if (ours, theirs) in OVERTAKEN else "skipped" if is_rejected else "compared"] += 1
@@ -114,7 +112,7 @@ def answers(port: int, script: list[Step]) -> Generator[tuple[Outcome, str], Non
                 Path(file.name).write_text(contents)
             results, message = outcome(session, sql.replace("{file}", file.name))
             kept = [it for it in results if sql.startswith(COUNTED) or not isinstance(it, int)]
-            yield [SYNONYMS.get(it, it) if isinstance(it, str) else it for it in kept], message
+            yield kept, message
 
 
 def ending(results: Outcome) -> str:
@@ -135,7 +133,7 @@ def main() -> bool:
     failed: dict[str, list[int]] = defaultdict(list)
     counts: Counter[str] = Counter()
     cases: Counter[str] = Counter()
-    with mariadb(*MARIADB) as theirs, checked_pair(QUIET, "--synchronous=normal") as nodes:
+    with mysql8(*MYSQL) as theirs, checked_pair(QUIET, "--synchronous=normal") as nodes:
         seed, end = options.seed, time.monotonic() + 60 * options.minutes
         while (seed < options.seed + options.seeds or time.monotonic() < end) and (options.keep_going or not failed):
             comparison = Comparison(nodes[seed % 2].mysql_port, theirs.mysql_port)

@@ -313,7 +313,8 @@ class Grammar:
             [f"PREPARE s FROM 'UPDATE {table} SET v = ? WHERE id = ?'", f"SET @k = {key}", "EXECUTE s USING @k, @k"],
             [f"SELECT id, f1(v), f0(f1(u)) FROM {table} WHERE {self.condition(['id', 'f0(v)'])} ORDER BY id"],
             ["SELECT n, COUNT(*), SUM(f1(id)) FROM computed GROUP BY n ORDER BY n"],
-            [f"SELECT COUNT(DISTINCT packed(UUID())), SUM(f1({self.drawn('id')})) FROM {table}"],
+            # MySQL counts an argument without a column once.
+            [f"SELECT COUNT(DISTINCT packed(IF(id IS NULL, '', UUID()))), SUM(f1({self.drawn('id')})) FROM {table}"],
             *[self.copy(table)] * 2,
             ["BEGIN", write],
             ["BEGIN", self.write(table), "SAVEPOINT s", write, "ROLLBACK TO s", rows],

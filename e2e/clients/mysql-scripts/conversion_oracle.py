@@ -10,9 +10,10 @@ from harness.cases import require_compared
 from harness.copies import checked_pair
 from harness.mysql import MYSQL8, MySql8, mariadb
 from harness.sizes import first_seed, repeat, sized
-from oracle import COLLATION
 from scripts import CHECKS_MAX, Clients
 
+# This collation is MariaDB's nearest to the default of MySQL 8.
+COLLATION = "utf8mb4_uca1400_nopad_ai_ci"
 # docs/mysql-reference.md allows error 1235 for these comparisons.
 REFUSED = [{"BIT", "TIME"}, *({"YEAR", other} for other in ("DATE", "DATETIME", "TIMESTAMP", "TIME"))]
 

@@ -1,4 +1,4 @@
-"""Runs generated queries on MariaDB and on TIDEGATE_BIN, and compares rows, column names and tables. See README.md."""
+"""Runs generated queries on MySQL 8.4 and on TIDEGATE_BIN, and compares rows, column names and tables. See README.md."""
 
 import argparse
 import json
@@ -11,33 +11,20 @@ from random import Random
 
 from harness.cases import require_compared
 from harness.copies import checked_pair
-from harness.mysql import mariadb
+from harness.mysql import mysql8
 from harness.sizes import first_seed, repeat, sized
 from random_queries import Query, query, tables
 from scripts import Clients
 from spellings import positions, quoted, spellings
 
 PASSES = {"same", "skipped", "excused"}
-# This collation is MariaDB's nearest to the default of MySQL 8.
-COLLATION = "utf8mb4_uca1400_nopad_ai_ci"
-# MariaDB's own answers can depend on these rewrites.
-REWRITES = ["semijoin", "materialization", "subquery_cache", "exists_to_in", "condition_pushdown_for_derived"]
-MARIADB = [
-    f"--collation-server={COLLATION}",
-    "--character-set-server=utf8mb4",
-    "--innodb-log-file-size=8M",
-    "--optimizer-switch=" + ",".join(f"{rewrite}=off" for rewrite in REWRITES),
-]
+# MySQL's own answers can depend on these rewrites.
+REWRITES = ["semijoin", "materialization", "derived_condition_pushdown"]
+MYSQL = ["--optimizer-switch=" + ",".join(f"{rewrite}=off" for rewrite in REWRITES)]
 
 
 def is_error(answer: list[str]) -> bool:
     return answer[0].startswith("error")
-
-
-def are_same_names(ours: list[str], theirs: list[str]) -> bool:
-    """MariaDB and MySQL 8 invent different names where a column's own is invalid or taken."""
-    pairs = zip(ours, theirs, strict=True)
-    return len(ours) == len(theirs) and all(a == b or b.startswith(("Name_exp_", "My_exp_")) for a, b in pairs)
 
 
 def verdict(ours: Sequence[list[str]], theirs: Sequence[list[str]], is_ordered: bool = False) -> str:
@@ -47,7 +34,7 @@ def verdict(ours: Sequence[list[str]], theirs: Sequence[list[str]], is_ordered: 
         has_names = other[0].startswith("[")
         if sorted(own[has_names:]) != sorted(other[has_names:]):
             return "rows"
-        if has_names and not are_same_names(json.loads(own[0]), json.loads(other[0])):
+        if has_names and own[0] != other[0]:
             return "names"
         if is_ordered and own[1:] != other[1:]:
             return "order"
@@ -55,11 +42,10 @@ def verdict(ours: Sequence[list[str]], theirs: Sequence[list[str]], is_ordered: 
 
 
 class Oracle:
-    def __init__(self, port: int, mariadb_port: int) -> None:
-        self.ours, self.theirs = Clients(port), Clients(mariadb_port)
+    def __init__(self, port: int, mysql_port: int) -> None:
+        self.ours, self.theirs = Clients(port), Clients(mysql_port)
         for clients in self.ours, self.theirs:
             clients.connect("main", ["names"])
-        self.theirs.answer(f"SET NAMES utf8mb4 COLLATE {COLLATION}")
         self.counts: Counter[str] = Counter()
         self.seed = 0
 
@@ -78,7 +64,7 @@ class Oracle:
                     self.compare(statements, spelled)
 
     def compare(self, statements: list[str], made: Query) -> None:
-        """Statements of which MariaDB rejects one are skipped."""
+        """Statements of which MySQL rejects one are skipped."""
         theirs = self.expected(statements)
         if any(map(is_error, theirs)):
             self.counts["skipped"] += 1
@@ -91,12 +77,12 @@ class Oracle:
         self.counts[found] += 1
         if found not in PASSES:
             print(f"{found} in {repeat(self.seed)}: {'; '.join(statements)!r}")
-            print(f"  MariaDB {theirs}\n  here    {list(ours)}", *filter(None, errors), flush=True)
+            print(f"  MySQL   {theirs}\n  here    {list(ours)}", *filter(None, errors), flush=True)
 
     def expected(self, statements: list[str]) -> list[list[str]]:
         answers = [self.theirs.answer(statement) for statement in statements]
         if not self.theirs.open["main"].open:
-            sys.exit(f"MariaDB closed the connection in seed {self.seed}: {statements}")
+            sys.exit(f"MySQL closed the connection in seed {self.seed}: {statements}")
         return answers
 
     def names(self, text: str) -> list[str]:
@@ -104,14 +90,15 @@ class Oracle:
         return [] if is_error(answer) else list(json.loads(answer[0]))
 
     def with_stored_rows(self, statements: list[str], made: Query) -> list[list[str]]:
-        """Asks MariaDB again, with a table of the query's rows in its place.
+        """Asks MySQL again, with a table of the query's rows in its place.
 
-        MariaDB contradicts itself for some subqueries, such as an INTERSECT behind NOT IN.
+        MySQL contradicts itself for some subqueries, such as an INTERSECT behind NOT IN.
         """
         columns = [f"{kind}{at}" for at, kind in enumerate(made.kinds)]
         items = (f"{column} AS {quoted(name)}" for column, name in zip(columns, self.names(made.text), strict=True))
         stored = f"SELECT {', '.join(items)} FROM m"
-        self.expected(["CREATE OR REPLACE TABLE m LIKE sink", f"INSERT INTO m ({', '.join(columns)}) {made.text}"])
+        self.expected(["DROP TABLE IF EXISTS m", "CREATE TABLE m LIKE sink"])
+        self.expected([f"INSERT INTO m ({', '.join(columns)}) {made.text}"])
         return self.expected([statement.replace(made.text, stored) for statement in statements])
 
 
@@ -121,7 +108,7 @@ def main() -> bool:
     parser.add_argument("--seeds", type=int, default=sized(3, 3, 100), help="run at least so many")
     parser.add_argument("--minutes", type=float, default=0, help="run at least so long")
     options = parser.parse_args()
-    with mariadb(*MARIADB) as theirs, checked_pair() as ours:
+    with mysql8(*MYSQL) as theirs, checked_pair() as ours:
         oracle = Oracle(ours.primary.mysql_port, theirs.mysql_port)
         seed, end = options.seed, time.monotonic() + 60 * options.minutes
         while seed < options.seed + options.seeds or time.monotonic() < end:
@@ -131,7 +118,7 @@ def main() -> bool:
     print(f"seeds {options.seed} to {seed - 1}:", ", ".join(f"{n} {kind}" for kind, n in oracle.counts.most_common()))
     if not oracle.counts.keys() <= PASSES:
         return True
-    # MariaDB can reject most statements of one seed, which weighs more among few seeds.
+    # MySQL can reject most statements of one seed, which weighs more among few seeds.
     cases = {**oracle.counts, "compared": oracle.counts["same"]}
     require_compared(cases, skipped_percent_max=sized(35, 35, 10), excused_percent_max=5)
     return False

@@ -121,7 +121,5 @@ def query(draw: Random) -> Query:
         text += f" {draw.choice(['UNION', 'UNION', 'UNION ALL', 'EXCEPT', 'INTERSECT'])} {part}"
     if draw.random() < 0.6:
         return Query(text, kinds)
-    # MariaDB ignores the offset behind a DISTINCT of constants.
-    limit = limit.replace("1, ", "") if text.startswith("SELECT DISTINCT") else limit
     order = ", ".join(f"{{{at + 1}}}{draw.choice(['', ' DESC'])}" for at in range(len(kinds)))
     return Query(f"{text} ORDER BY {order}{limit}", kinds, is_ordered=True)

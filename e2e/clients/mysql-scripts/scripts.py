@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pymysql
 from harness.copies import Copies, checked_pair
+from harness.mysql import mysql8
 from pymysql.constants import CLIENT
 
 CASES = Path(__file__).parent / "cases"
@@ -200,10 +201,14 @@ def run(path: Path, port: int, record: bool, copies: Copies | None = None) -> in
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--record", action="store_true")
+    parser.add_argument("--record-mysql", action="store_true", help="start MySQL 8.4, and record its answers")
     parser.add_argument("--checked", action="store_true", help="start a pair, and check its copies and its archive")
     parser.add_argument("names", nargs="*")
     arguments = parser.parse_args()
     paths = [CASES / f"{name}.sql" for name in arguments.names] or sorted(CASES.glob("*.sql"))
+    if arguments.record_mysql:
+        with mysql8() as server:
+            return sum(run(path, server.mysql_port, True) for path in paths)
     if arguments.checked:
         differences = 0
         for at in 0, 1:

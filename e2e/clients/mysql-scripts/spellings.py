@@ -11,8 +11,7 @@ from random import Random
 from random_queries import COLUMNS
 
 STYLES = ["parentheses", "aliases", "qualification", "case", "quoting", "comments"]
-# No comment follows a comma, because MariaDB, unlike MySQL 8, would begin the name of a select item with it.
-MARKS = re.compile(r", |'(?:[^']|'')*'|[{} ]|[@~]\w+|\$\w[.!]\w+|[A-Z_]+")
+MARKS = re.compile(r"'(?:[^']|'')*'|[{} ]|[@~]\w+|\$\w[.!]\w+|[A-Z_]+")
 
 
 class Speller:

@@ -28,7 +28,7 @@ pub fn run(data: &[u8]) {
             }
         }
         // The statement's number stands for how many parameters it has.
-        Command::Execute { id, parameters } => execute(id as usize % 20, parameters),
+        Command::Execute { id, parameters, .. } => execute(id as usize % 20, parameters),
         _ => {}
     }
 }

@@ -160,7 +160,8 @@ const MYSQL: &str = "\
     mysql_decimal_minus mysql_decimal_number mysql_decimal_plus mysql_decimal_sum \
     mysql_decimal_times mysql_decimal_word mysql_decimal_words mysql_diff mysql_differs \
     mysql_divisor mysql_double_avg mysql_double_sum \
-    mysql_elt mysql_embeds_ipv4 mysql_exact mysql_exact_rules mysql_expect \
+    mysql_elt mysql_embeds_ipv4 mysql_exact mysql_exact_rules mysql_expansion mysql_expansion_rank \
+    mysql_expansion_words mysql_expect \
     mysql_expect_ascii mysql_expect_number mysql_expect_row mysql_expect_signed \
     mysql_expect_time mysql_expect_unsigned mysql_expect_whole mysql_expect_zero \
     mysql_export_set mysql_extract mysql_extreme mysql_extreme_text mysql_field mysql_find_in_set \
@@ -172,14 +173,14 @@ const MYSQL: &str = "\
     mysql_json_container mysql_json_contains mysql_json_contains_path mysql_json_depth mysql_json_extract mysql_json_key \
     mysql_json_keys mysql_json_length mysql_json_member mysql_json_merge mysql_json_merge_patch \
     mysql_json_number mysql_json_object mysql_json_overlaps mysql_json_pretty mysql_json_quote \
-    mysql_json_remove mysql_json_search mysql_json_set mysql_json_time mysql_json_type mysql_json_unquote \
+    mysql_json_remove mysql_json_search mysql_json_set mysql_json_table mysql_json_time mysql_json_type mysql_json_unquote \
     mysql_json_valid mysql_json_value mysql_key mysql_key_nullif mysql_keyed mysql_last_day \
     mysql_like mysql_list_position mysql_locate mysql_log mysql_log10 mysql_log2 mysql_lower \
     mysql_make_set mysql_makedate mysql_maketime mysql_mark mysql_match mysql_match_any mysql_match_counts \
     mysql_match_query mysql_match_rank mysql_match_words mysql_md5 mysql_member mysql_member_bound mysql_microsecond \
     mysql_minute mysql_moment mysql_month mysql_monthname mysql_note mysql_noted mysql_number \
     mysql_octets mysql_only_ascii mysql_ord mysql_order_ceiling mysql_order_expect mysql_order_floor \
-    mysql_order_key mysql_order_keyed mysql_other_client mysql_other_writer mysql_pad mysql_period_add mysql_period_diff \
+    mysql_order_key mysql_order_keyed mysql_other_client mysql_other_writer mysql_packed mysql_pad mysql_period_add mysql_period_diff \
     mysql_position mysql_pow mysql_quarter mysql_quote mysql_rand mysql_random_bytes mysql_regexp \
     mysql_regexp_instr mysql_regexp_like mysql_regexp_replace mysql_regexp_substr mysql_release mysql_repeat \
     mysql_replace mysql_reverse mysql_right mysql_round mysql_row mysql_sec_to_time mysql_second \

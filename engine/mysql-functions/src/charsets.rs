@@ -23,7 +23,6 @@ pub(super) const FUNCTIONS: &[Function] = &[
         }
     }),
     // mysql_cast_length(string, length): CHAR(length) of a text, and the cut of BINARY(length) of a blob.
-    // With the length as text, a cut is no error in a strict write. Release 0.3.0 would reject a third argument.
     function("mysql_cast_length", (2, 2), |a| {
         let most = integer(&a[1])
             .and_then(|most| usize::try_from(most).ok())
@@ -36,11 +35,9 @@ pub(super) const FUNCTIONS: &[Function] = &[
             short => return Ok(short.clone()),
         };
         let given = text(&a[0]).unwrap_or_default();
-        let message = || format!("Truncated incorrect {kind}({most}) value: '{given:.128}'");
-        match a[1] {
-            Value::Text(_) => warnings::warn_only(errors::TRUNCATED_WRONG_VALUE, message),
-            _ => warnings::warn(errors::TRUNCATED_WRONG_VALUE, message),
-        }
+        warnings::warn(errors::TRUNCATED_WRONG_VALUE, || {
+            format!("Truncated incorrect {kind}({most}) value: '{given:.128}'")
+        });
         Ok(cut)
     }),
 ];

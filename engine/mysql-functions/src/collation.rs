@@ -44,6 +44,9 @@ const LANGUAGES: [(&str, &str, &[&str]); 20] = [
     ("vi", "vi", &["vietnamese", "vi"]),
 ];
 
+/// A mark that begins so orders by the [variant](Collation::cased_key) of the rest that counts case. No index has it.
+pub const CASED: &str = "cased_";
+
 /// Characters whose weights one [`Matcher`] remembers.
 const REMEMBERED_MAX: usize = 4_096;
 
@@ -214,6 +217,23 @@ impl Collation {
         }
     }
 
+    /// Returns bytes that are ordered as the text is under the variant of this collation that counts accents and case.
+    /// They end with the text, because such a column takes only the same code points for equal.
+    pub(crate) fn cased_key(self, text: &str) -> Vec<u8> {
+        let text = if self.pads {
+            text.trim_end_matches(' ')
+        } else {
+            text
+        };
+        let mut key = Vec::with_capacity(3 * text.len() + 4);
+        if let Weights::Uca { language, .. } = self.weights {
+            let Ok(()) = collator(language, Strength::Tertiary).write_sort_key_to(text, &mut key);
+        }
+        key.push(0);
+        key.extend(text.bytes());
+        key
+    }
+
     /// Bytes that are equal and ordered as the text is.
     pub fn key(self, text: &str) -> Vec<u8> {
         self.weights.of(match self.pads {
@@ -355,21 +375,23 @@ fn groups(text: &str) -> Vec<(char, char)> {
 
 fn uca_key(language: u8, counts_accents: bool, text: &str) -> Vec<u8> {
     let mut key = Vec::with_capacity(text.len() + 4);
-    let Ok(()) = collator(language, counts_accents).write_sort_key_to(text, &mut key);
+    let strength = match counts_accents {
+        true => Strength::Secondary,
+        false => Strength::Primary,
+    };
+    let Ok(()) = collator(language, strength).write_sort_key_to(text, &mut key);
     key
 }
 
-fn collator(language: u8, counts_accents: bool) -> &'static CollatorBorrowed<'static> {
-    static MADE: [[OnceLock<CollatorBorrowed<'static>>; 2]; LANGUAGES.len()] =
-        [const { [const { OnceLock::new() }; 2] }; LANGUAGES.len()];
+/// The strength is one of the first three.
+fn collator(language: u8, strength: Strength) -> &'static CollatorBorrowed<'static> {
+    static MADE: [[OnceLock<CollatorBorrowed<'static>>; 3]; LANGUAGES.len()] =
+        [const { [const { OnceLock::new() }; 3] }; LANGUAGES.len()];
     let language = usize::from(language);
-    MADE[language][usize::from(counts_accents)].get_or_init(|| {
+    MADE[language][strength as usize].get_or_init(|| {
         let locale: Locale = LANGUAGES[language].1.parse().expect("a valid locale");
         let mut options = CollatorOptions::default();
-        options.strength = Some(match counts_accents {
-            true => Strength::Secondary,
-            false => Strength::Primary,
-        });
+        options.strength = Some(strength);
         CollatorBorrowed::try_new(locale.into(), options).expect("ICU's data is compiled in")
     })
 }

@@ -153,7 +153,10 @@ impl Fit {
                 self.text(value, *most)
             }
             ColumnLimit::Json => match Json::parse(&text(&value).unwrap_or_default()) {
-                Some(json) => Ok(Value::Text(json.to_string())),
+                Some(mut json) => {
+                    json.read_doubles();
+                    Ok(Value::Text(json.to_string()))
+                }
                 None => Err(misfit(
                     errors::INVALID_JSON_TEXT,
                     format!(

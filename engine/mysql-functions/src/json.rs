@@ -7,6 +7,7 @@ pub(crate) mod lenient;
 pub(crate) mod path;
 pub(crate) mod scalars;
 pub(crate) mod search;
+pub(crate) mod table;
 
 use std::fmt::Write;
 

@@ -20,6 +20,10 @@ pub(super) const FUNCTIONS: &[Function] = &[
     }),
     // mysql_keyed(value, mark): the key and then the value, for MIN and MAX.
     function("mysql_keyed", (2, 2), keyed),
+    // mysql_packed(value): the hexadecimal digits of a blob from which `mysql_unkeyed` takes the value with its type.
+    function("mysql_packed", (1, 1), |a| {
+        Ok(hex::encode(with_value(Vec::new(), &a[0])).into())
+    }),
     // mysql_unkeyed(blob): the value again.
     function("mysql_unkeyed", (1, 1), |a| unless_null(a, unkeyed)),
 ];
@@ -61,6 +65,10 @@ pub(super) fn packed(key: Vec<u8>, value: &Value) -> Value {
         packed.push(byte);
         packed.extend((byte == 0).then_some(1));
     }
+    Value::Blob(with_value(packed, value))
+}
+
+fn with_value(mut packed: Vec<u8>, value: &Value) -> Vec<u8> {
     let (tag, bytes): (u8, &[u8]) = match value {
         Value::Integer(number) => (b'i', &number.to_le_bytes()),
         Value::Real(number) => (b'r', &number.to_le_bytes()),
@@ -70,7 +78,7 @@ pub(super) fn packed(key: Vec<u8>, value: &Value) -> Value {
     };
     packed.extend([0, 0, tag]);
     packed.extend(bytes);
-    Value::Blob(packed)
+    packed
 }
 
 fn unkeyed(args: &[Value]) -> Outcome {
@@ -84,6 +92,7 @@ fn unkeyed(args: &[Value]) -> Outcome {
     Ok(match (tag, <[u8; 8]>::try_from(bytes)) {
         (b'i', Ok(bytes)) => Value::Integer(i64::from_le_bytes(bytes)),
         (b'r', Ok(bytes)) => Value::Real(f64::from_le_bytes(bytes)),
+        (b'n', _) => Value::Null,
         (b't', _) => Value::Text(String::from_utf8_lossy(bytes).into_owned()),
         _ => Value::Blob(bytes.to_vec()),
     })

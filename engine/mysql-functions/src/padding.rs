@@ -5,7 +5,7 @@
 
 use std::cmp::Ordering;
 
-use super::collation::Collation;
+use super::collation::{CASED, Collation};
 use super::convert::text;
 use super::expect::UNEXPECTED;
 use super::{Function, function, keys};
@@ -15,11 +15,11 @@ use crate::value::Value;
 pub(super) const FUNCTIONS: &[Function] = &[
     // mysql_order_key(text, mark)
     function("mysql_order_key", (2, 2), |a| {
-        Ok(of_text(a, |it, by| Value::Blob(order_key(it, by))))
+        Ok(key_of(a).map_or(Value::Null, Value::Blob))
     }),
     // mysql_order_keyed(text, mark): as `mysql_keyed`.
     function("mysql_order_keyed", (2, 2), |a| {
-        Ok(of_text(a, |it, by| keys::packed(order_key(it, by), &a[0])))
+        Ok(key_of(a).map_or(Value::Null, |key| keys::packed(key, &a[0])))
     }),
     // mysql_order_floor(text, mark): an index has no text before this that is equal or greater.
     function("mysql_order_floor", (2, 2), |a| Ok(of_text(a, floor))),
@@ -36,6 +36,15 @@ pub(super) const FUNCTIONS: &[Function] = &[
 
 fn collation_of(args: &[Value]) -> Option<Collation> {
     args[1].as_text().and_then(Collation::of_mark)
+}
+
+fn key_of(args: &[Value]) -> Option<Vec<u8>> {
+    let cased = args[1].as_text().and_then(|mark| mark.strip_prefix(CASED));
+    let given = text(&args[0])?;
+    Some(match cased.and_then(Collation::of_mark) {
+        Some(collation) => collation.cased_key(&given),
+        None => order_key(&given, collation_of(args)),
+    })
 }
 
 fn of_text(args: &[Value], make: impl FnOnce(&str, Option<Collation>) -> Value) -> Value {

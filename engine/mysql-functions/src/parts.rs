@@ -177,18 +177,8 @@ pub(super) fn of_days(days: i64) -> Option<Moment> {
 /// `mysql_moment(value, digits, modes)`
 fn whole(args: &[Value]) -> Outcome {
     let digits = args.get(1).and_then(integer);
-    if let Some(how @ (read_date::COMPARED | read_date::COMPARED_STRICTLY)) = digits {
-        return unless_null(args, |args| {
-            if how == read_date::COMPARED_STRICTLY
-                && read_date::compared(&args[0]).is_none()
-                && let Some(text) =
-                    text(&args[0]).filter(|text| !text.chars().all(|c| "0-:. ".contains(c)))
-            {
-                let message = format!("Incorrect datetime value: '{text:.128}'");
-                return Err(errors::TRUNCATED_WRONG_VALUE.text(&message));
-            }
-            Ok(Value::Text(compared_moment(&args[0]).whole(6)))
-        });
+    if let Some(read_date::COMPARED | read_date::COMPARED_STRICTLY) = digits {
+        return unless_null(args, |args| Ok(compared_moment(&args[0]).whole(6).into()));
     }
     let read = date_if(&args[0], |m| allows(args.get(2), m));
     or_null(|| Some(Digits::of(args.get(1)).moment(read?.moment)))

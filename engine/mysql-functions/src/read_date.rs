@@ -31,7 +31,7 @@ pub fn from_text(text: &str) -> Option<Read> {
 /// For `mysql_moment` in the place of a count of digits: read as [`compared`] does, and take what is no date for
 /// the zero date. Earlier versions read such counts as 6, so a primary that runs one understands the call.
 pub const COMPARED: i64 = 7;
-/// The same, but a value that is no date is an error, unless it is empty or all zeros.
+/// A replica of 0.5.0 sends this in the place of [`COMPARED`] in a strict write.
 pub const COMPARED_STRICTLY: i64 = 8;
 
 /// As one side of a comparison, where every month has 31 days: `<= '2024-02-31'` is the end of February.

@@ -3,17 +3,18 @@
 //! In a search without operators one word, or one phrase in quotes, is enough. With them `+` asks for a word, `-` keeps
 //! rows with it out, and `*` ends the beginning of one.
 
+pub(super) mod expansion;
+mod grammar;
+
 use std::cell::{LazyCell, RefCell};
 use std::collections::BTreeMap;
 
+use self::grammar::{Sign, Term, Wanted, plain, with_operators};
 use super::convert::{integer, text};
-use super::words::{Folding, Word, is_letter};
+use super::words::{Folding, Word};
 use super::{Function, MANY, Outcome, function};
 use crate::errors;
 use crate::value::Value;
-
-/// Most brackets within each other.
-const DEPTH_MAX: usize = 30;
 
 /// Further words of a search do not add to the relevance.
 const RANKED_MAX: usize = 256;
@@ -72,11 +73,6 @@ pub(super) const FUNCTIONS: &[Function] = &[
     }),
     // mysql_match_rank(counts, wanted, manner, texts…)
     function("mysql_match_rank", (4, MANY), |a| {
-        let weighs = text(&a[1]).is_some_and(|wanted| wanted.contains(['<', '>', '~']));
-        if weighs && Manner::of(&a[2]).has_operators {
-            let message = "This version of MySQL doesn't yet support 'the relevance of a search with <, > or ~'";
-            return Err(errors::NOT_SUPPORTED_YET.text(message));
-        }
         let counts = text(&a[0]).unwrap_or_default();
         let counts = Vec::from_iter(counts.split(' ').filter_map(|count| count.parse().ok()));
         with_search(&a[1..], |terms, texts| {
@@ -109,7 +105,7 @@ impl Manner {
 /// An FTS5 query that finds at least the rows that the search finds, or `for_any` those with one
 /// of its ranked words. NULL where that takes too many words.
 fn query(terms: &[Term], for_any: bool) -> Value {
-    let last = terms.iter().rev().take_while(|term| term.0 != Sign::May);
+    let last = terms.iter().rev().take_while(|term| !term.0.adds_rows());
     let required = last.filter(|term| term.0 == Sign::Must && !for_any);
     let required = required.flat_map(|(_, wanted)| wanted.own_words());
     let is_indexed = |(word, is_beginning): &Ranked<'_>| *is_beginning || word.is_known();
@@ -160,23 +156,6 @@ thread_local! {
     static LAST: RefCell<Option<(String, Manner, Vec<Term>)>> = const { RefCell::new(None) };
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Sign {
-    May,
-    Must,
-    MustNot,
-}
-
-#[derive(Debug)]
-enum Wanted {
-    Word(Word<'static>),
-    Beginning(Word<'static>),
-    Phrase(Vec<Word<'static>>),
-    Group(Vec<Term>),
-}
-
-type Term = (Sign, Wanted);
-
 /// A word, and true if it is the beginning of words.
 type Ranked<'w> = (&'w Word<'static>, bool);
 
@@ -185,101 +164,12 @@ impl Wanted {
         match self {
             Self::Word(word) => vec![(word, false)],
             Self::Beginning(word) => vec![(word, true)],
-            Self::Phrase(words) => words.iter().map(|word| (word, false)).collect(),
+            Self::Phrase(words) | Self::Near(words, _) => {
+                words.iter().map(|word| (word, false)).collect()
+            }
             Self::Group(_) => Vec::new(),
         }
     }
-}
-
-fn words(text: &str, folding: Folding) -> Vec<Word<'static>> {
-    folding.words(text).map(Word::into_owned).collect()
-}
-
-/// InnoDB begins a phrase at its first word that the index can have.
-fn phrase(text: &str, folding: Folding) -> Wanted {
-    Wanted::Phrase(
-        words(text, folding)
-            .into_iter()
-            .skip_while(|it| !it.is_known())
-            .collect(),
-    )
-}
-
-/// Without operators: any word, any phrase.
-fn plain(wanted: &str, folding: Folding) -> Vec<Term> {
-    let mut terms = Vec::new();
-    for (at, part) in wanted.split('"').enumerate() {
-        match at % 2 {
-            1 => terms.push((Sign::May, phrase(part, folding))),
-            _ => terms.extend(
-                words(part, folding)
-                    .into_iter()
-                    .map(|w| (Sign::May, Wanted::Word(w))),
-            ),
-        }
-    }
-    terms
-}
-
-fn with_operators(wanted: &str, folding: Folding) -> Option<Vec<Term>> {
-    let mut rest = wanted;
-    let terms = group(&mut rest, 0, folding)?;
-    rest.is_empty().then_some(terms)
-}
-
-/// Reads up to the end, or to the bracket that closes this group.
-fn group(rest: &mut &str, depth: usize, folding: Folding) -> Option<Vec<Term>> {
-    let mut terms = Vec::new();
-    let mut sign = None;
-    while let Some(letter) = rest.chars().next() {
-        let behind = &rest[letter.len_utf8()..];
-        let found = match letter {
-            ')' if depth > 0 => break,
-            '+' | '-' | '~' | '<' | '>' => {
-                *rest = behind;
-                sign = Some(match letter {
-                    '+' => Sign::Must,
-                    '-' => Sign::MustNot,
-                    _ => sign.unwrap_or(Sign::May),
-                });
-                continue;
-            }
-            '(' if depth < DEPTH_MAX => {
-                *rest = behind;
-                let inner = group(rest, depth + 1, folding)?;
-                *rest = rest.strip_prefix(')')?;
-                Wanted::Group(inner)
-            }
-            '"' => {
-                let (quoted, after) = behind.split_once('"')?;
-                *rest = after;
-                phrase(quoted, folding)
-            }
-            '(' | ')' | '@' => return None,
-            c if is_letter(c) => {
-                let end = rest.find(|c| !is_letter(c)).unwrap_or(rest.len());
-                let word = folding.word(&rest[..end]).into_owned();
-                *rest = &rest[end..];
-                match rest.strip_prefix('*') {
-                    Some(after) => {
-                        *rest = after;
-                        Wanted::Beginning(word)
-                    }
-                    None => Wanted::Word(word),
-                }
-            }
-            _ => {
-                *rest = behind;
-                continue;
-            }
-        };
-        terms.push((sign.take().unwrap_or(Sign::May), found));
-    }
-    // InnoDB applies the terms in the order of their signs, but finishes all that stand before a bracket first.
-    for part in terms.chunk_by_mut(|_, next| !matches!(next.1, Wanted::Group(_))) {
-        part.sort_by_key(|term| term.0);
-    }
-    sign.is_none().then_some(terms)
 }
 
 /// Whether a row is found so far, as one term after the other is applied.
@@ -292,7 +182,8 @@ struct Progress {
 impl Progress {
     fn apply(&mut self, sign: Sign, is_there: impl FnOnce() -> bool) {
         self.is_found = match sign {
-            Sign::May => self.is_found || is_there(),
+            Sign::May | Sign::Raises | Sign::Lowers => self.is_found || is_there(),
+            Sign::Negates => self.is_found,
             Sign::Must => (self.is_found || !self.has_required) && is_there(),
             Sign::MustNot => self.is_found && !is_there(),
         };
@@ -316,7 +207,9 @@ fn are_read(terms: &[Term], texts: &[Vec<Word<'_>>]) -> Vec<bool> {
         let narrows = *sign == Sign::MustNot || (*sign == Sign::Must && progress.has_required);
         match wanted {
             Wanted::Group(terms) => read.extend(are_read(terms, texts)),
-            Wanted::Phrase(words) => read.extend(words.iter().map(|_| true)),
+            Wanted::Phrase(words) | Wanted::Near(words, _) => {
+                read.extend(words.iter().map(|_| true))
+            }
             _ => read.push(progress.is_found || !narrows),
         }
         progress.apply(*sign, || has(wanted, texts));
@@ -337,21 +230,65 @@ fn are_reached(terms: &[Term], is_missing: &dyn Fn(Ranked<'_>) -> bool) -> Vec<b
     terms.iter().flat_map(of_term).collect()
 }
 
-/// The words for which a row is found. `None` if it is not.
-fn reasons<'t>(terms: &'t [Term], texts: &[Vec<Word<'_>>]) -> Option<Vec<Ranked<'t>>> {
-    let (mut progress, mut all) = (Progress::default(), Vec::new());
+/// Why a row is found.
+#[derive(Default)]
+struct Reasons<'t> {
+    words: Vec<Ranked<'t>>,
+    /// The operators `>`, `<` and `~` add this to the relevance. It stays between -1 and 1.
+    bonus: f32,
+}
+
+/// Returns `None` if the row is not found.
+fn reasons<'t>(terms: &'t [Term], texts: &[Vec<Word<'_>>]) -> Option<Reasons<'t>> {
+    let (mut progress, mut all) = (Progress::default(), Reasons::default());
     for (sign, wanted) in terms {
-        let words = match wanted {
+        let own = match wanted {
             Wanted::Group(terms) => reasons(terms, texts),
-            other => has(other, texts).then(|| other.own_words()),
+            other => has(other, texts).then(|| Reasons {
+                words: other.own_words(),
+                bonus: 0.0,
+            }),
         };
-        progress.apply(*sign, || words.is_some());
-        match progress.is_found {
-            true => all.extend(words.into_iter().flatten()),
-            false => all.clear(),
+        let was_found = progress.is_found;
+        progress.apply(*sign, || own.is_some());
+        if !progress.is_found {
+            all = Reasons::default();
+        } else if let Some(own) = own {
+            let times = match wanted {
+                Wanted::Beginning(word) => occurrences((word, true), texts).len() as f32,
+                _ => 1.0,
+            };
+            let step = match sign {
+                Sign::Raises => times,
+                Sign::Lowers | Sign::Negates => -times,
+                _ => 0.0,
+            };
+            let inherited = if was_found && *sign != Sign::Must {
+                0.0
+            } else {
+                own.bonus
+            };
+            all.bonus = (all.bonus + inherited + step).clamp(-1.0, 1.0);
+            all.words.extend(own.words);
         }
     }
     progress.is_found.then_some(all)
+}
+
+/// Returns true if all words stand within `span` words, which may reach from one column into the next.
+fn are_near(words: &[Word<'_>], span: usize, texts: &[Vec<Word<'_>>]) -> bool {
+    let mut last_seen = vec![None; words.len()];
+    texts.iter().flatten().enumerate().any(|(at, one)| {
+        for (_, seen) in words.iter().zip(&mut last_seen).filter(|it| it.0 == one) {
+            *seen = Some(at);
+        }
+        last_seen
+            .iter()
+            .min()
+            .copied()
+            .flatten()
+            .is_some_and(|first| at - first < span)
+    })
 }
 
 fn has(wanted: &Wanted, texts: &[Vec<Word<'_>>]) -> bool {
@@ -370,6 +307,7 @@ fn has(wanted: &Wanted, texts: &[Vec<Word<'_>>]) -> bool {
             };
             phrase.iter().any(Word::is_known) && texts.iter().any(holds)
         }
+        Wanted::Near(words, span) => are_near(words, *span, texts),
         Wanted::Group(terms) => finds(terms, texts),
     }
 }
@@ -378,7 +316,11 @@ fn has(wanted: &Wanted, texts: &[Vec<Word<'_>>]) -> bool {
 fn ranked(terms: &[Term]) -> Vec<Ranked<'_>> {
     let mut all = Vec::new();
     for word in mentioned(terms, &|term| {
-        term.0 != Sign::MustNot || matches!(term.1, Wanted::Group(_) | Wanted::Phrase(_))
+        term.0 != Sign::MustNot
+            || matches!(
+                term.1,
+                Wanted::Group(_) | Wanted::Phrase(_) | Wanted::Near(..)
+            )
     }) {
         if all.len() < RANKED_MAX && !all.contains(&word) {
             all.push(word);
@@ -416,7 +358,12 @@ fn occurrences((word, is_beginning): Ranked<'_>, texts: &[Vec<Word<'_>>]) -> Vec
     counts.into_values().collect()
 }
 
-/// InnoDB's formula, in its single precision: the sum of TF × IDF² over the words of the terms that a row has. It is above
+/// Returns InnoDB's IDF of a word that `with` of all `rows` have.
+fn rarity(rows: f64, with: f64) -> f64 {
+    if with == rows { 1.0001 } else { rows / with }.log10()
+}
+
+/// InnoDB's formula, in its single precision: the sum of TF × IDF² over the words of the terms that a row has. It is not
 /// 0 for a row that is found. InnoDB counts the rows with a word again each time that it reads the word,
 /// and takes `wall` and `wall*` for one word.
 fn relevance(terms: &[Term], texts: &[Vec<Word<'_>>], counts: &[f64]) -> f64 {
@@ -443,7 +390,7 @@ fn relevance(terms: &[Term], texts: &[Vec<Word<'_>>], counts: &[f64]) -> f64 {
     }
     let mut seen = Vec::new();
     let ranks = ranked.iter().filter_map(|&word| {
-        if rows_with(word) == 0.0 || !present.contains(&word) || seen.contains(&word.0) {
+        if rows_with(word) == 0.0 || !present.words.contains(&word) || seen.contains(&word.0) {
             return None;
         }
         seen.push(word.0);
@@ -452,10 +399,11 @@ fn relevance(terms: &[Term], texts: &[Vec<Word<'_>>], counts: &[f64]) -> f64 {
             .map(|it| rows_with(*it))
             .sum::<f64>()
             .max(rows_with(word));
-        let rarity = if with == *rows { 1.0001 } else { rows / with }.log10();
+        let rarity = rarity(*rows, with);
         Some((*occurrences(word, texts).first()? as f64 * rarity * rarity) as f32)
     });
-    ranks.sum::<f32>().max(f32::MIN_POSITIVE).into()
+    let sum = ranks.fold(present.bonus, |sum, rank| sum + rank);
+    if sum == 0.0 { f32::MIN_POSITIVE } else { sum }.into()
 }
 
 #[cfg(test)]

@@ -172,7 +172,7 @@ pub(super) fn time(value: &Value) -> Option<i64> {
     Digits::default().clock(value).map(Clock::span)
 }
 
-/// One side of a comparison of dates. What is none counts as the zero date. The translator decides where that fails.
+/// One side of a comparison of dates. What is none counts as the zero date, and warns.
 pub fn compared_moment(value: &Value) -> Moment {
     let read = read_date::as_compared(value);
     match read {
@@ -192,10 +192,11 @@ pub fn compared_time(value: &Value) -> String {
 }
 
 fn warn_compared(kind: &str, value: &Value) {
-    warnings::warn_only(errors::TRUNCATED_WRONG_VALUE, || {
-        format!(
-            "Truncated incorrect {kind} value: '{:.128}'",
-            text(value).unwrap_or_default()
-        )
-    });
+    let given = text(value).unwrap_or_default();
+    let message = || format!("Truncated incorrect {kind} value: '{given:.128}'");
+    // MySQL takes an empty string for a TIME, also in a strict write.
+    match kind == "time" && given.is_empty() {
+        true => warnings::warn_only(errors::TRUNCATED_WRONG_VALUE, message),
+        false => warnings::warn(errors::TRUNCATED_WRONG_VALUE, message),
+    }
 }

@@ -66,7 +66,7 @@ impl Folding {
     }
 }
 
-pub(crate) fn is_letter(c: char) -> bool {
+fn is_letter(c: char) -> bool {
     c.is_alphanumeric() || c == '_'
 }
 
@@ -95,6 +95,19 @@ impl Word<'_> {
     pub(crate) fn is_known(&self) -> bool {
         let small = self.written.to_lowercase();
         CHARS.contains(&small.chars().count()) && !EVERYWHERE.contains(&small.as_str())
+    }
+
+    pub(crate) fn has_known_length(&self) -> bool {
+        CHARS.contains(&self.written.chars().count())
+    }
+
+    /// Returns a text without blanks that just the equal words share.
+    pub(crate) fn identity(&self) -> String {
+        match self.folding {
+            Folding::Nothing => self.written.to_string(),
+            Folding::Collation(it) if it.counts_accents() => hex::encode(it.key(&self.written)),
+            _ => self.folded.replace(' ', "-"),
+        }
     }
 
     pub(crate) fn begins_with(&self, other: &Word<'_>) -> bool {

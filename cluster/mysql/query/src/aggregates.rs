@@ -258,7 +258,11 @@ impl Translator<'_> {
             value = compose("mysql_hex({value})", &[&value]);
             separator = compose("mysql_hex({separator})", &[&separator]);
         }
-        let sql = if order.is_empty() && !is_distinct(list) && limit.is_empty() {
+        let ties = match is_distinct(list) || args.iter().all(Typed::is_constant) {
+            true => Vec::new(),
+            false => self.keys_of_rows(&args, !order.is_empty()),
+        };
+        let sql = if order.is_empty() && ties.is_empty() && !is_distinct(list) && limit.is_empty() {
             compose("group_concat({value}, {separator})", &[&value, &separator])
         } else {
             let mut row = vec![value];
@@ -275,6 +279,11 @@ impl Translator<'_> {
                 self.spend(key.len())?;
                 row.push(key);
                 directions.push(if is_descending(by) { '-' } else { '+' });
+            }
+            for column in &ties {
+                row.push(self.json_sort_key(column));
+                // Under ORDER BY, MySQL puts each row before the equal ones that it has read.
+                directions.push(if order.is_empty() { '+' } else { '-' });
             }
             if order.is_empty() && is_distinct(list) {
                 // DISTINCT sorts in MySQL.

@@ -37,10 +37,6 @@ impl Translator<'_> {
 
     fn cast_to(&mut self, mut inner: Typed, to: &DataType) -> Result<Typed, MysqlError> {
         use DataType as T;
-        let is_string = inner.is_string();
-        if inner.is_lenient && ColumnType::read(to).is_ok_and(|to| to.class() == Class::Decimal) {
-            inner = Typed::new(inner.decimal_operand(), Class::Text);
-        }
         if is_number(to) {
             inner = self.checked_digits(inner);
         }
@@ -59,9 +55,9 @@ impl Translator<'_> {
             }
             T::Char(_) | T::Character(_) | T::Text => {
                 let text = self.recoded(&inner, None, false)?;
-                return self.cut(text, to, is_string);
+                return self.cut(text, to);
             }
-            T::Binary(_) => return self.cut(self.binary_of(inner), to, is_string),
+            T::Binary(_) => return self.cut(self.binary_of(inner), to),
             T::JSON => Type {
                 cast_from: Some(inner.class),
                 ..Type::of(Class::Json)
@@ -81,13 +77,8 @@ impl Translator<'_> {
         }
     }
 
-    /// A string within the length of a CAST, if that has one. As in MariaDB, cutting what `was_string` only warns.
-    pub(super) fn cut(
-        &mut self,
-        mut string: Typed,
-        to: &DataType,
-        was_string: bool,
-    ) -> Result<Typed, MysqlError> {
+    /// A string within the length of a CAST, if that has one.
+    pub(super) fn cut(&mut self, mut string: Typed, to: &DataType) -> Result<Typed, MysqlError> {
         if matches!(
             to,
             DataType::Char(None) | DataType::Character(None) | DataType::Text
@@ -97,11 +88,7 @@ impl Translator<'_> {
         let (declared, is_text) = (ColumnType::read(to)?, string.class == Class::Text);
         if let Some(size) = declared.size.filter(|_| !self.site.is_in_schema) {
             let whole = if is_text { string.sql } else { string.blob() };
-            let call = match was_string {
-                true => "mysql_cast_length({}, '{}')",
-                false => "mysql_cast_length({}, {})",
-            };
-            string.sql = compose(call, &[&whole, &Sql::number(size)]);
+            string.sql = compose("mysql_cast_length({}, {})", &[&whole, &Sql::number(size)]);
             if is_text {
                 string.kind.length = Type::declared(&declared).kind.length;
                 return Ok(string);

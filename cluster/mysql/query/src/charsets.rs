@@ -59,17 +59,15 @@ impl Translator<'_> {
         let value = self.expression(expr)?;
         let is_char =
             matches!(expr, Expr::Function(call) if bare(&call.name).eq_ignore_ascii_case("char"));
-        let is_string = value.is_string();
         match (charset, to) {
             ("binary", None | Some(DataType::Char(None))) => Ok(self.binary_of(value)),
             ("binary", Some(to)) => self.cut(
                 self.binary_of(value),
                 &DataType::Binary(ColumnType::read(to)?.size),
-                is_string,
             ),
             _ => {
                 let text = self.recoded(&value, Some(charset), is_char)?;
-                self.cut(text, to.unwrap_or(&DataType::Text), is_string)
+                self.cut(text, to.unwrap_or(&DataType::Text))
             }
         }
     }

@@ -13,7 +13,7 @@ use super::budget::too_complex;
 use super::convert::{Purpose, compared_as};
 use super::decoding::is_zoned;
 use super::mixed_collations::has_collate;
-use super::moments::{TimeChecks, are_moments, whole_seconds};
+use super::moments::{are_moments, whole_seconds};
 use super::precision::fits_double;
 use super::ranges::range_of_padded;
 use super::sets::{column_at, numbered, with_further_columns};
@@ -66,7 +66,7 @@ impl Translator<'_> {
                 .over([left, right]));
         }
         if let Some((a, b)) = self.both_in_utc(left, right) {
-            let mut all = Vec::from_iter(self.time_check(left, operator, right));
+            let mut all = Vec::from_iter(self.expected_date(left, right));
             all.push(self.compare(&a, operator, &b)?.sql);
             return Ok(
                 Typed::new(compose("({})", &[&all.joined(" AND ")]), Class::Integer)
@@ -115,7 +115,7 @@ impl Translator<'_> {
             _ => None,
         };
         let before = [
-            self.time_check(left, operator, right),
+            self.expected_date(left, right),
             self.sought_time(left, operator, std::slice::from_ref(right)),
             self.sought_time(right, operator, std::slice::from_ref(left)),
             self.range_of_member(left, right)
@@ -198,7 +198,8 @@ impl Translator<'_> {
         if let Some(keys) = self.padded_keys([left, right], true) {
             return Ok(keys.into());
         }
-        if let Some(keys) = super::json::keys_of_constant(left, right) {
+        let of_json = self.json_keys([left, right], true);
+        if let Some(keys) = of_json.or_else(|| super::json::keys_of_constant(left, right)) {
             return Ok(keys);
         }
         let (a, b) = (
@@ -289,7 +290,7 @@ impl Translator<'_> {
                 .cloned()
                 .map(Typed::without_year),
         );
-        self.read_documents_among(&mut all, false);
+        self.read_documents_among(&mut all, !self.is_in_definition());
         let is_text = has_collate(&all);
         let all = Vec::from_iter(all.into_iter().map(|it| self.beside_collate(it, is_text)));
         let (values, operand) = (&all[..values.len()], &all[values.len()]);
@@ -398,9 +399,7 @@ impl Translator<'_> {
             || is_zoned(&expr)
             || [&low, &high]
                 .iter()
-                .any(|bound| super::wide::needs_whole_bound(&expr, bound))
-            || (self.site.time_checks != TimeChecks::None && expr.class.is_time())
-            || (self.expects_times() && (low.class.is_time() || high.class.is_time()));
+                .any(|bound| super::wide::needs_whole_bound(&expr, bound));
         let sql = if left == again && !is_nested && !has_ranges {
             compose(
                 "{left} {not}BETWEEN {from} AND {to}",
@@ -485,7 +484,6 @@ impl Translator<'_> {
             {
                 None
             }
-            false if self.checks_each_time(&expr, &all) => None,
             false => self.against_all(&expr, &all)?,
         };
         let sought = Some(&all).filter(|all| !negated && all.len() <= SOUGHT_MOMENTS_MAX);
@@ -519,19 +517,6 @@ impl Translator<'_> {
             .bound(Bond::Operator)
             .over([&expr])
             .over(&all))
-    }
-
-    /// A strict write checks the dates and times of a list, unless they are constants for one type of comparison.
-    fn checks_each_time(&self, operand: &Typed, all: &[Typed]) -> bool {
-        let is_other = |it: &Typed| {
-            it.class.is_time() && (!operand.class.is_time() || it.is_day() != operand.is_day())
-        };
-        let is_checked = operand.is_day() || self.expects_times();
-        self.site.time_checks == TimeChecks::All
-            && is_checked
-            && all.len() <= EXACT_TEXTS_MAX
-            && (all.iter().any(is_other)
-                || operand.class.is_time() && !all.iter().all(Typed::is_constant))
     }
 
     pub(super) fn in_subquery(

@@ -142,7 +142,8 @@ impl Translator<'_> {
 
     /// [`Typed::number`], which in a strict write fails for a string that is none.
     pub(super) fn checked_number(&self, value: &Typed) -> Sql {
-        match self.needs_check(value) {
+        // A plan that defers needs a warning, which it can hold back.
+        match self.needs_check(value) && !self.defers() {
             true => compose("mysql_expect_number({})", &[&value.sql]).marked(Trait::Warns),
             false => value.number(),
         }
@@ -153,11 +154,13 @@ impl Translator<'_> {
         if !self.needs_check(&value) {
             return value;
         }
-        Typed::new(
-            compose("mysql_expect_number({}, 1)", &[&value.sql]),
-            Class::Text,
-        )
-        .over([&value])
+        let check = if self.defers() {
+            "number"
+        } else {
+            "expect_number"
+        };
+        let sql = compose("mysql_{}({}, 1)", &[&check, &value.sql]);
+        Typed::new(sql, Class::Text).over([&value])
     }
 
     fn needs_check(&self, value: &Typed) -> bool {
@@ -200,6 +203,10 @@ impl Translator<'_> {
                 self.beside_year(value, other)
             }
             F::Text | F::Bytes => match value.shape {
+                // Beside a DECIMAL, an empty string is no number either.
+                Shape::Given(_) if self.site.refuses_words && other.class == Class::Decimal => {
+                    compose("mysql_number(mysql_number({}, 2))", &[&value.sql])
+                }
                 Shape::Given(given) if self.site.refuses_words => {
                     self.bind(Parameter::Fitted(given, Fit::of_operand().into()))
                 }

@@ -19,6 +19,7 @@ impl Translator<'_> {
     /// Where a date is wanted. A TIME is one of today.
     pub(super) fn date_argument(&mut self, value: &Typed) -> Sql {
         self.reads_as_date(value);
+        self.note_date_column(value);
         match value.class {
             Class::Time => {
                 let today = self.bind(Parameter::Today);
@@ -286,9 +287,7 @@ impl Translator<'_> {
 /// Where a number of seconds is wanted, with all its digits.
 pub(super) fn seconds(value: &Typed) -> Sql {
     match value.family() {
-        Family::Decimal | Family::Text | Family::Bytes if !value.holds_time => {
-            value.decimal_operand()
-        }
+        Family::Decimal | Family::Text | Family::Bytes if !value.holds_time => value.operand(),
         _ => value.number(),
     }
 }

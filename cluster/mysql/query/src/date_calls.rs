@@ -2,7 +2,7 @@
 
 use Class::{Date, Decimal, Integer, Moment, Text, Time};
 use tidegate_mysql_functions::parse_date::Parsed;
-use tidegate_mysql_functions::read_date::{COMPARED, COMPARED_STRICTLY};
+use tidegate_mysql_functions::read_date::COMPARED;
 use tidegate_mysql_functions::zones::Zone;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::time_contents::Asked;
@@ -12,7 +12,6 @@ use super::Translator;
 use super::calls::wrong_count;
 use super::convert::compared_as;
 use super::date_arguments::{AS_NEEDED, seconds};
-use super::moments::TimeChecks;
 use super::sql::{Joined, Sql, Trait, compose};
 use super::typed::Typed;
 use super::value_type::Type;
@@ -206,15 +205,10 @@ impl Translator<'_> {
             (_, Time) => self.time_argument(arg),
             _ => self.date_argument(arg),
         };
-        let (value, how) = match self.site.time_checks {
-            _ if class == Time => return self.timed("time", &[value], Time, 6).number(),
-            _ if self.expects_times() && !arg.class.is_time() => {
-                (compose("mysql_expect_time({}, 1)", &[&value]), COMPARED)
-            }
-            TimeChecks::All => (value, COMPARED_STRICTLY),
-            TimeChecks::None | TimeChecks::Ranges => (value, COMPARED),
-        };
-        compose("mysql_moment({}, {})", &[&value, &how])
+        match class {
+            Time => self.timed("time", &[value], Time, 6).number(),
+            _ => compose("mysql_moment({}, {})", &[&value, &COMPARED]),
+        }
     }
 
     fn timestamp(&mut self, value: &Typed) -> Typed {

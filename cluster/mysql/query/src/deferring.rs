@@ -1,15 +1,17 @@
 //! The second plan of a strict write that has failed for a warning.
 //!
 //! The engine computes what MySQL never does: all columns of all rows of a subquery in FROM, rows that a LIMIT drops,
-//! and the terms of a condition in an order of its own. In this plan a condition only warns, and a column of such
-//! rows fails where it is read. As in MariaDB, INSERT … SELECT also accepts a column's string as a numeric argument.
+//! and the terms of a condition in an order of its own. In this plan a term that can warn sees only the rows that the
+//! other terms accept, and a column of such rows fails where it is read.
 
-use sqlparser::ast::Expr;
+use sqlparser::ast::{BinaryOperator as Op, Expr};
 use tidegate_mysql_functions::errors::{self, Code};
+use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::MysqlError;
 use tidegate_mysql_values::conversions::held;
 use tidegate_sql::names;
 
+use super::lookups::conjuncts;
 use super::scope::settled;
 use super::sets::{column_at, numbered};
 use super::sql::{Joined, Sql, Trait, compose};
@@ -53,31 +55,103 @@ impl Translator<'_> {
         ) && !self.site.is_in_schema
     }
 
-    /// An operand in a condition, which then only warns. Comparisons stay as they are, for their indexes.
-    pub(super) fn forgiven(&self, expr: &Expr, mut typed: Typed) -> Typed {
-        typed.is_lenient = self.site.copies_rows
+    /// Returns an operand of a condition, marked if it can warn. Sums and products cannot, and may be sought in an index.
+    pub(super) fn noted_operand(&mut self, expr: &Expr, typed: Typed) -> Typed {
+        // In `? = '' OR at >= ?`, a string is converted only if a row reaches it.
+        if self.site.is_behind_or
             && self.defers()
-            && typed.shape == Shape::Column
+            && matches!(typed.shape, Shape::Given(_))
             && typed.is_string()
-            && typed.members.is_none();
-        let is_operand =
-            !typed.is_truth && !matches!(expr, Expr::Subquery(_) | Expr::MatchAgainst { .. });
-        match is_operand {
-            true => self.only_warning(typed),
-            false => typed,
+        {
+            return Typed::of(settled(typed.sql, true).marked(Trait::Warns), typed.ty);
+        }
+        let typed = self.quiet_for_zero_dates(typed);
+        let is_arithmetic = typed.class.is_number()
+            && matches!(
+                expr,
+                Expr::BinaryOp {
+                    op: Op::Plus | Op::Minus | Op::Multiply,
+                    ..
+                }
+            );
+        match typed.is_truth
+            || is_arithmetic
+            || matches!(expr, Expr::Subquery(_) | Expr::MatchAgainst { .. })
+        {
+            true => typed,
+            false => self.noted_conversion(typed),
         }
     }
 
-    /// The same for a conversion that the statement does not spell out.
-    pub(super) fn only_warning(&self, typed: Typed) -> Typed {
-        if !(self.site.is_in_condition && self.defers() && is_computed(&typed)) {
+    /// Does the same for a conversion that the statement does not spell out.
+    pub(super) fn noted_conversion(&self, typed: Typed) -> Typed {
+        let is_noted = self.site.is_in_condition && self.defers() && is_computed(&typed);
+        if !is_noted {
             return typed;
         }
-        let sql = match typed.sql.as_digits() {
-            Some(digits) => Sql::of_digits(held(digits, false)),
-            None => held(&typed.sql, false),
+        // The engine computes a constant before it reads a row, so its warning has to wait for one.
+        let noted = |sql: &Sql| match sql.has(Trait::Column) {
+            true => sql.clone().marked(Trait::Warns),
+            false => settled(held(sql, true), true).marked(Trait::Warns),
         };
-        Typed { sql, ..typed }.bound(Bond::Whole)
+        let sql = match typed.sql.as_digits() {
+            Some(digits) => Sql::of_digits(noted(digits)),
+            None => noted(&typed.sql),
+        };
+        Typed { sql, ..typed }
+    }
+
+    /// Notes that the function which is being translated reads this value as a date.
+    pub(super) fn note_date_column(&mut self, value: &Typed) {
+        if self.defers() && value.is_day() && value.shape == Shape::Column {
+            self.statement.date_columns.push(value.sql.clone());
+        }
+    }
+
+    /// In MySQL a function of a date column gives NULL for a zero month or day, and does not fail.
+    fn quiet_for_zero_dates(&mut self, typed: Typed) -> Typed {
+        let columns = std::mem::take(&mut self.statement.date_columns);
+        if columns.is_empty() || typed.is_truth || typed.sql.as_digits().is_some() {
+            return typed;
+        }
+        let has_zero = Vec::from_iter(columns.iter().map(|it| compose("instr({}, '-00')", &[it])));
+        let sql = compose(
+            "CASE WHEN {} THEN {} ELSE {} END",
+            &[
+                &has_zero.joined(" OR "),
+                &held(&typed.sql, false),
+                &typed.sql,
+            ],
+        );
+        Typed { sql, ..typed }
+    }
+
+    /// Translates a whole WHERE or ON. The terms that can warn come last, in their written order.
+    pub(super) fn whole_condition(&mut self, condition: &Expr) -> Result<Typed, MysqlError> {
+        let terms = conjuncts(condition);
+        let is_guarded =
+            self.defers() && self.site.is_in_condition && !self.statement.has_single_calls;
+        if !is_guarded || terms.len() < 2 {
+            return self.condition(condition);
+        }
+        let terms = terms.into_iter().map(|term| self.condition(term));
+        let terms = terms.collect::<Result<Vec<_>, _>>()?;
+        let (late, plain): (Vec<_>, Vec<_>) = terms
+            .iter()
+            .map(|term| term.within(Bond::Operator))
+            .partition(|term| {
+                term.has(Trait::Warns) || term.has(Trait::Random) || term.has(Trait::StoredCall)
+            });
+        let mut all = plain.clone();
+        if !late.is_empty() {
+            let accepted = (!plain.is_empty()).then(|| plain.joined(" AND "));
+            let rejects = |term: &Sql| compose("WHEN NOT coalesce({}, 0) THEN 0 ", &[term]);
+            let tests = Sql::from_iter(accepted.iter().chain(&late).map(rejects));
+            self.spend(tests.len())?;
+            all.push(compose("CASE {}ELSE 1 END", &[&tests]));
+        }
+        let whole = Typed::new(all.joined(" AND "), Class::Integer);
+        Ok(whole.bound(Bond::And).over(&terms))
     }
 }
 

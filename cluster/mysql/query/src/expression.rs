@@ -32,7 +32,7 @@ impl Translator<'_> {
             .with_form_of_digits()
             .with_magnitude_of(bare);
         self.note_for_json(bare, &mut typed);
-        let typed = self.forgiven(bare, typed);
+        let typed = self.noted_operand(bare, typed);
         self.spend(EXPRESSION + typed.size())?;
         self.note_reads_within(reads, Some(&typed.sql));
         Ok(self.key_of_rollup(&typed).unwrap_or(typed))
@@ -169,7 +169,7 @@ impl Translator<'_> {
             // A text is true when the number that it begins with is.
             let mut number = Typed::new(self.checked_number(&condition), Class::Double);
             number.numeric_string = condition.deciding_string();
-            return Ok(self.only_warning(number.over([&condition])));
+            return Ok(self.noted_conversion(number.over([&condition])));
         }
         Ok(condition)
     }

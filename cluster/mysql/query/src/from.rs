@@ -57,6 +57,12 @@ impl Translator<'_> {
                 self.see_subquery(name, fields)?;
                 Ok(compose("({sql}) AS {}", &[&sql, &names::quote(name)]))
             }
+            TableFactor::JsonTable {
+                json_expr,
+                json_path,
+                columns,
+                alias,
+            } => self.json_table((json_expr, &json_path.value), columns, alias.as_ref()),
             TableFactor::Derived { lateral: true, .. } => Err(MysqlError::unsupported(
                 "LATERAL, except in LEFT JOIN … ON TRUE of a query with one row at most",
             )),
@@ -197,7 +203,7 @@ impl Translator<'_> {
         if clause == Within::Where {
             self.note_required(filter);
         }
-        let condition = self.in_clause(clause, |this| this.condition(filter));
+        let condition = self.in_clause(clause, |this| this.whole_condition(filter));
         self.scope().required.clear();
         condition.map(Some)
     }

@@ -128,6 +128,7 @@ impl Translator<'_> {
             (false, false) => amount.clone().with_bits_as_bytes().text(),
             (true, false) => compose("'-' || {}", &[&amount.clone().with_bits_as_bytes().text()]),
         };
+        self.note_date_column(day);
         let (function, start, class) = match day.class {
             Class::Date if is_of_days(unit) => ("add", day.operand(), Class::Date),
             Class::Date | Class::Moment => ("add", day.operand(), Class::Moment),

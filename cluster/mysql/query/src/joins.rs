@@ -102,13 +102,10 @@ impl Translator<'_> {
     fn join(&mut self, mut left: Side, join: &Join) -> Result<Side, MysqlError> {
         let (kind, constraint) = kind_of(join)?;
         let inner = in_brackets(&join.relation);
-        let is_inner = |join: &Join| matches!(kind_of(join), Ok((Kind::Inner, _)));
         let first = self.sources().len();
         let whole = match (kind, inner) {
-            (Kind::Left, Some(inner)) if inner.joins.iter().all(is_inner) => {
-                Some(self.left_join_of_several(inner, constraint)?)
-            }
-            (Kind::Left | Kind::Right, Some(_)) => return Err(unsupported_brackets()),
+            (Kind::Left, Some(inner)) => Some(self.left_join_of_several(inner, constraint)?),
+            (Kind::Right, Some(_)) => return Err(unsupported_brackets()),
             (Kind::Left, None) => self.lateral(&join.relation, constraint)?,
             _ => None,
         };
@@ -166,7 +163,7 @@ impl Translator<'_> {
             JoinConstraint::None => return Ok((None, all())),
             JoinConstraint::On(condition) => {
                 self.scope().joined_from = left.first;
-                let condition = self.in_clause(Within::On, |this| this.condition(condition));
+                let condition = self.in_clause(Within::On, |this| this.whole_condition(condition));
                 self.scope().joined_from = 0;
                 return Ok((Some(condition?.within(Bond::And)), all()));
             }
@@ -280,7 +277,7 @@ impl Translator<'_> {
     }
 }
 
-fn kind_of(join: &Join) -> Result<(Kind, &JoinConstraint), MysqlError> {
+pub(super) fn kind_of(join: &Join) -> Result<(Kind, &JoinConstraint), MysqlError> {
     use JoinOperator as J;
     Ok(match &join.join_operator {
         J::Join(on) | J::Inner(on) | J::StraightJoin(on) | J::CrossJoin(on) => (Kind::Inner, on),
@@ -290,7 +287,7 @@ fn kind_of(join: &Join) -> Result<(Kind, &JoinConstraint), MysqlError> {
     })
 }
 
-fn in_brackets(factor: &TableFactor) -> Option<&TableWithJoins> {
+pub(super) fn in_brackets(factor: &TableFactor) -> Option<&TableWithJoins> {
     match factor {
         TableFactor::NestedJoin {
             table_with_joins,
@@ -300,10 +297,8 @@ fn in_brackets(factor: &TableFactor) -> Option<&TableWithJoins> {
     }
 }
 
-fn unsupported_brackets() -> MysqlError {
-    MysqlError::unsupported(
-        "an outer join inside of the brackets of another, or RIGHT JOIN with brackets",
-    )
+pub(super) fn unsupported_brackets() -> MysqlError {
+    MysqlError::unsupported("RIGHT JOIN of or inside parentheses (write it as a LEFT JOIN)")
 }
 
 /// True with LIMIT 1, without FROM, for aggregates without groups, and for a SELECT of one subquery that has LIMIT 1.

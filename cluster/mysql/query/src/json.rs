@@ -22,13 +22,7 @@ use super::value_type::{Collation, Family, Type};
 const PREDICATES: &str = "isnull is_uuid is_ipv4 is_ipv6 is_ipv4_compat is_ipv4_mapped json_valid json_contains \
     json_contains_path json_overlaps regexp_like";
 
-/// Both sides of a comparison of a document with another one.
-pub(super) fn keys_between(left: &Typed, right: &Typed) -> Option<(Sql, Sql)> {
-    let is_pair = |a: &Typed, b: &Typed| a.is_document() && b.class == Class::Json;
-    (is_pair(left, right) || is_pair(right, left)).then(|| (left.json_key(), right.json_key()))
-}
-
-/// The same for the order of a string and a document without a column, which has no collation to lend.
+/// Both sides in a definition that orders a string and a document without a column, which has no collation to lend.
 pub(super) fn keys_of_constant(left: &Typed, right: &Typed) -> Option<(Sql, Sql)> {
     let is_pair =
         |a: &Typed, b: &Typed| a.is_document() && a.is_constant() && b.class == Class::Text;
@@ -36,7 +30,23 @@ pub(super) fn keys_of_constant(left: &Typed, right: &Typed) -> Option<(Sql, Sql)
 }
 
 impl Translator<'_> {
-    /// What a document is for `<` and its like, if the other side is a number.
+    /// Returns both sides of a comparison in which the other side becomes JSON too. A number does so only if `is_ordered`:
+    /// for an equality its column stays bare. A table's definition keeps the meaning by which its rows were stored.
+    pub(super) fn json_keys(&self, both: [&Typed; 2], is_ordered: bool) -> Option<(Sql, Sql)> {
+        let becomes_json = |it: &Typed| {
+            it.class == Class::Text
+                || matches!(it.shape, Shape::Given(_))
+                || (it.class.is_number() && (is_ordered || it.is_truth))
+        };
+        let is_pair = |a: &Typed, b: &Typed| {
+            a.is_document()
+                && (b.class == Class::Json || (becomes_json(b) && !self.is_in_definition()))
+        };
+        let [left, right] = both;
+        (is_pair(left, right) || is_pair(right, left)).then(|| (left.json_key(), right.json_key()))
+    }
+
+    /// What a document is for `<` and its like in a definition, if the other side is a number.
     pub(super) fn json_ordered(&self, value: &Typed, other: &Typed) -> Option<Typed> {
         let (template, class) = match other.may_be_digits() {
             true => ("mysql_json_number({}, {})", Class::Text),
@@ -45,7 +55,7 @@ impl Translator<'_> {
         // MariaDB reads a column as text, and so warns of an array too.
         let how: u8 = if value.origin.is_some() { 0 } else { 2 };
         (value.is_document() && other.class.is_number()).then(|| {
-            self.only_warning(
+            self.noted_conversion(
                 Typed::new(compose(template, &[&value.sql, &how]), class).over([value]),
             )
         })
@@ -55,10 +65,10 @@ impl Translator<'_> {
     pub(super) fn json_beside_bigint(&self, value: &Typed, column: &Typed) -> Option<Typed> {
         let is_bigint = column.shape == Shape::Column && column.kind.wire == wire::LONGLONG;
         (value.is_document() && value.is_constant() && is_bigint)
-            .then(|| self.only_warning(value.json_as(Class::Decimal)))
+            .then(|| self.noted_conversion(value.json_as(Class::Decimal)))
     }
 
-    /// BETWEEN and IN do not compare JSON as such. Beside a number it is one, and as a bound it is otherwise its text.
+    /// BETWEEN, CASE and the list of an IN do not compare JSON as such. Beside a number it is one, and otherwise its text.
     pub(super) fn read_documents_among(&self, all: &mut [Typed], is_range: bool) {
         let compared = if is_range { 0 } else { all.len() - 1 };
         let has_number = all[compared..].iter().any(|it| it.class.is_number());
@@ -66,7 +76,7 @@ impl Translator<'_> {
             && !all.iter().any(|it| it.class.is_time());
         for value in all.iter_mut().filter(|it| it.is_document()) {
             if has_number {
-                *value = self.only_warning(value.json_as(Class::Double));
+                *value = self.noted_conversion(value.json_as(Class::Double));
             } else if is_text {
                 *value = value.with_json_as_text().into_owned().over([&*value]);
             }
@@ -194,13 +204,7 @@ impl Translator<'_> {
             [FunctionArgumentClause::JsonReturningClause(it)] => Some(column_of(&it.data_type)?),
             _ => None,
         };
-        let kind = match column.as_ref().map(|column| column.kind.class()) {
-            Some(Class::Integer) => "'integer'",
-            Some(Class::Json) => "'json'",
-            Some(class) if class.is_number() => "'number'",
-            Some(class) if class.is_time() => "'time'",
-            _ => "'text'",
-        };
+        let kind = returned_kind(column.as_ref().map(|column| column.kind.class()));
         let rule = column.map(|column| fit_for(&column, &self.context.modes, true).print());
         let rule = rule.map_or(Sql::null(), |rule| self.bind_text(&rule));
         let mut all = Vec::from_iter(args.iter().map(Typed::text));
@@ -212,8 +216,19 @@ impl Translator<'_> {
     }
 }
 
+/// Returns the argument of `mysql_json_value` that says how a value of this class is read.
+pub(super) fn returned_kind(class: Option<Class>) -> &'static str {
+    match class {
+        Some(Class::Integer) => "'integer'",
+        Some(Class::Json) => "'json'",
+        Some(class) if class.is_number() => "'number'",
+        Some(class) if class.is_time() => "'time'",
+        _ => "'text'",
+    }
+}
+
 /// A column that takes the values of this type of a CAST.
-fn column_of(returned: &DataType) -> Result<ColumnDefinition, MysqlError> {
+pub(super) fn column_of(returned: &DataType) -> Result<ColumnDefinition, MysqlError> {
     let kind = ColumnType::read(match returned {
         DataType::Signed | DataType::SignedInteger => &DataType::BigInt(None),
         DataType::Unsigned | DataType::UnsignedInteger => &DataType::BigIntUnsigned(None),

@@ -47,7 +47,7 @@ impl Translator<'_> {
     }
 
     /// A variable of the session. The key of a cached plan has to hold it.
-    pub(super) fn variable(&self, name: &str) -> Option<&str> {
+    pub fn variable(&self, name: &str) -> Option<&str> {
         let mut all = self.context.variables.iter();
         Some(&all.find(|(known, _)| known == name)?.1)
     }
@@ -55,7 +55,8 @@ impl Translator<'_> {
     /// Both sides of a comparison, if they are compared by keys.
     pub(super) fn keys_between(&self, left: &Typed, right: &Typed) -> Option<(Sql, Sql)> {
         if !left.is_string() || !right.is_string() {
-            return super::json::keys_between(left, right)
+            return self
+                .json_keys([left, right], false)
                 .or_else(|| self.wide_between(left, right));
         }
         if let Some(times) = self.beside_parsed_time(left, right) {

@@ -6,8 +6,7 @@
 
 use tidegate_mysql_functions::dates::print_span;
 use tidegate_mysql_functions::errors;
-use tidegate_mysql_functions::fit::{ColumnLimit, Fit};
-use tidegate_mysql_functions::read_date::{self, COMPARED, COMPARED_STRICTLY};
+use tidegate_mysql_functions::read_date::{self, COMPARED};
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::Unconverted;
 use tidegate_mysql_schema::types::{MysqlError, Parameter};
@@ -15,23 +14,11 @@ use tidegate_mysql_values::moments::{Form, may_lack_fraction, padded};
 use tidegate_sql::names;
 
 use super::Translator;
-use super::sql::{Joined, Sql, compose};
+use super::sql::{Joined, Sql, Trait, compose};
 use super::typed::{Origin, Shape, Typed};
 
 /// What follows the date in the longest form, at midnight.
 const MIDNIGHT: &str = " 00:00:00.000000";
-
-/// Which comparisons of a date or a time fail when the other side is none, instead of taking it for zero.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum TimeChecks {
-    /// A query, or a write that is not strict.
-    None,
-    /// `<`, `>` and their like with a text, in a strict DELETE. MySQL 8 refuses it; MariaDB warns, and deletes every
-    /// row for `at > 'x'`.
-    Ranges,
-    /// A strict UPDATE or INSERT.
-    All,
-}
 
 /// True for two sides that MySQL compares as datetimes.
 pub(super) fn are_moments(a: &Typed, b: &Typed) -> bool {
@@ -155,65 +142,29 @@ impl Translator<'_> {
             .then(|| (read(left), read(right)))
     }
 
-    /// True where every warning of a comparison is an error: in the values of a strict write.
-    pub(super) fn expects_times(&self) -> bool {
-        self.site.time_checks == TimeChecks::All
-            && !self.site.is_in_condition
-            && !self.site.is_in_schema
-    }
-
-    /// In a strict write, a condition that is true, or fails if one side cannot be read as a time like the other.
-    pub(super) fn time_check(
-        &mut self,
-        left: &Typed,
-        operator: &str,
-        right: &Typed,
-    ) -> Option<Sql> {
-        let (time, other) = match (left.class.is_time(), right.class.is_time()) {
-            (true, false) => (left, right),
-            (false, true) => (right, left),
-            _ => return None,
-        };
-        if other.class == Class::Null || !time.is_repeatable() || !other.is_repeatable() {
-            return None;
-        }
-        let other = match other.class {
-            Class::Json => Typed::new(other.document_beside(time), Class::Text),
-            Class::Text if other.holds_time && !time.is_day() => {
-                Typed::new(self.time_argument(other), Class::Text)
-            }
-            _ => other.clone(),
-        };
-        if !self.expects_times() {
-            return self.check_in_condition(time, operator, &other);
-        }
-        // Behind a NULL the right side is not read.
-        let is_day = u8::from(time.is_day());
-        let for_null = if left.class.is_time() && operator != "IS" {
-            Sql::null()
+    /// For a write that is not strict: a condition that is true, or fails if a date meets a string of the statement that is
+    /// none. In a strict write the warning of that comparison is the error.
+    pub(super) fn expected_date(&mut self, left: &Typed, right: &Typed) -> Option<Sql> {
+        let is_lax = self.site.is_write && !self.site.refuses_words && !self.is_in_definition();
+        let (day, other) = if left.is_day() {
+            (left, right)
         } else {
-            Sql::number(is_day)
+            (right, left)
         };
-        Some(compose(
-            "mysql_expect_time({}, CASE WHEN {} IS NULL THEN {} ELSE {} END) IS NOT ''",
-            &[&other.sql, &time.operand(), &for_null, &is_day],
-        ))
+        match other.shape {
+            Shape::Given(given) if is_lax && day.is_day() && other.is_string() => {
+                Some(self.bind(Parameter::IsDate(given)))
+            }
+            _ => None,
+        }
     }
 
     /// The operand of a BETWEEN as the type of a bound.
     pub(super) fn as_time_like(&mut self, value: &Typed, bound: &Typed) -> Typed {
-        let mut read = value.clone();
-        if value.class == Class::Time {
-            read = Typed::new(self.date_argument(value), Class::Moment);
-        } else if self.expects_times() {
-            read = Typed::new(
-                compose(
-                    "mysql_expect_time({}, {})",
-                    &[&value.sql, &u8::from(bound.is_day())],
-                ),
-                Class::Text,
-            );
-        }
+        let read = match value.class {
+            Class::Time => Typed::new(self.date_argument(value), Class::Moment),
+            _ => value.clone(),
+        };
         let made = match bound.is_day() {
             true => Typed::new(self.longest_moment(&read), Class::Moment),
             false => Typed::new(
@@ -225,47 +176,6 @@ impl Translator<'_> {
             ),
         };
         made.with_decimals(6).over([value])
-    }
-
-    /// Here an empty string passes.
-    fn check_in_condition(&mut self, time: &Typed, operator: &str, other: &Typed) -> Option<Sql> {
-        let is_checked = match self.site.time_checks {
-            TimeChecks::None => false,
-            TimeChecks::Ranges => other.is_string() && matches!(operator, "<" | "<=" | ">" | ">="),
-            TimeChecks::All => other.is_string() || (time.is_day() && other.class.is_number()),
-        };
-        if !is_checked {
-            return None;
-        }
-        // It names the row, or the engine would compute it once, before any row reaches it.
-        let (row, value) = (time.operand(), &other.sql);
-        if time.is_day() {
-            return Some(compose(
-                "mysql_moment({value}, CASE WHEN {row} IS NULL THEN {COMPARED} ELSE {COMPARED_STRICTLY} END) IS NOT ''",
-                &[&value, &row, &COMPARED, &COMPARED_STRICTLY],
-            ));
-        }
-        if !self.site.is_in_schema {
-            return Some(compose(
-                "mysql_time(CASE WHEN {} IS NOT NULL THEN nullif({}, '') END, 6) IS NOT ''",
-                &[&row, &value],
-            ));
-        }
-        let column = time.origin.clone().unwrap_or_default().column;
-        let fit = Fit {
-            room: ColumnLimit::Time(6),
-            strict: true,
-            no_zero_date: false,
-            no_zero_in_date: false,
-            zero_generates: false,
-            for_null: None,
-            column,
-        };
-        let rule = self.bind_text(&fit.print());
-        Some(compose(
-            "mysql_fit(CASE WHEN {row} IS NOT NULL THEN nullif({value}, '') END, {rule}) IS NOT ''",
-            &[&row, &value, &rule],
-        ))
     }
 
     /// `column IN (query)` for a column that may lack its fraction, so that its index serves: each `value` of the query
@@ -290,6 +200,9 @@ impl Translator<'_> {
                 "mysql_moment({}, {COMPARED})",
                 &[&self.time_operand(value), &COMPARED],
             ),
+            (Class::Text, _) if value.sql.has(Trait::Column) => {
+                compose("mysql_moment({}, {})", &[&value.sql, &COMPARED]).marked(Trait::Warns)
+            }
             _ => compose("mysql_moment({}, {COMPARED})", &[&value.sql, &COMPARED]),
         }
     }

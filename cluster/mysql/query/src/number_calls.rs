@@ -172,7 +172,8 @@ impl Translator<'_> {
             _ => {
                 let is_told = name == "round" || !self.site.is_in_schema;
                 Typed::new(call(if is_told { ", 1" } else { "" }), Class::Double)
-                    .with_decimals(scale)
+                    // A table's definition keeps the zeros with which its rows were stored.
+                    .with_decimals(if self.is_in_definition() { scale } else { FREE })
             }
         };
         made.with_magnitude(value.whole_digits() + 1)

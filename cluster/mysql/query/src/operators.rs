@@ -98,11 +98,14 @@ impl Translator<'_> {
             rest = left;
         }
         terms.push(rest);
-        let terms: Result<Vec<Typed>, MysqlError> = terms
-            .into_iter()
-            .rev()
-            .map(|term| self.condition(term))
+        let outer = self.site.is_behind_or;
+        let terms: Result<Vec<Typed>, MysqlError> = (terms.into_iter().rev().enumerate())
+            .map(|(at, term)| {
+                self.site.is_behind_or = outer || (bond == Bond::Or && at > 0);
+                self.condition(term)
+            })
             .collect();
+        self.site.is_behind_or = outer;
         let terms = terms?;
         // A condition of tables keeps its terms for their indexes, and the engine stops at the one that decides.
         if (self.statement.has_single_calls

@@ -1,5 +1,9 @@
-//! The order of PAD SPACE, in which `'a\t'` comes before `'a'`. Indexes have it behind, and reads follow them (ADR 332).
+//! The orders that no index has.
+//!
+//! Under PAD SPACE `'a\t'` comes before `'a'`. Indexes have it behind, and reads follow them (ADR 332). An index of a `_cs`
+//! collation has code points, and serves only equalities.
 
+use tidegate_mysql_functions::collation::{CASED, Collation as Weights};
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::expect::UNEXPECTED;
 use tidegate_mysql_schema::column_type::Class;
@@ -47,13 +51,34 @@ impl Translator<'_> {
         let derivation = Strings::of(all.iter().copied()).derivation;
         match self.collation_between(all) {
             Collation::Unicode(weights) if weights.pads() => Some(weights.to_string()),
+            Collation::Binary if let Some(mark) = self.cased_mark(all) => Some(mark),
             Collation::Binary if pads(self.collation_name(&derivation)) => Some(String::new()),
             _ => None,
         }
     }
 
-    /// The same where their order can decide what is stored. A loose `_bin` column pads nothing.
+    /// Returns the mark for texts under a collation of the Unicode Collation Algorithm that counts case. A table's
+    /// definition keeps the order by which its rows were stored.
+    pub(super) fn cased_mark(&self, all: &[&Typed]) -> Option<String> {
+        let derivation = Strings::of(all.iter().copied()).derivation;
+        let name = self.collation_name(&derivation);
+        let is_cased = (name.ends_with("_cs") || name.ends_with("_cs_ks"))
+            && (name.contains("_0900_") || name.contains("uca1400_"))
+            && all
+                .iter()
+                .all(|it| it.class == Class::Text && !it.may_be_blob())
+            && !derivation.is_earlier
+            && !self.is_in_definition()
+            && self.collation_between(all) == Collation::Binary;
+        is_cased.then(|| format!("{CASED}{}", Weights::named(name)))
+    }
+
+    /// Returns the mark where an index's order will not do: for a `_cs` collation, and where the order can decide what is
+    /// stored. A loose `_bin` column pads nothing.
     pub(super) fn written_mark(&self, all: &[&Typed]) -> Option<String> {
+        if let Some(mark) = self.cased_mark(all) {
+            return Some(mark);
+        }
         let is_written = self.site.is_write || self.site.clause == Within::Check;
         let mark = is_written.then(|| self.padded_mark(all))??;
         (!mark.is_empty() || Strings::of(all.iter().copied()).derivation.trims).then_some(mark)
@@ -109,7 +134,10 @@ impl Translator<'_> {
 
     /// True if a write sorts such a column as its index does, under an [`expectation`].
     pub(super) fn follows_index(&self, column: &Typed) -> bool {
-        self.trusts_index(column) && self.query.views == 0 && column.sql.as_column().is_some()
+        self.trusts_index(column)
+            && self.query.views == 0
+            && column.sql.as_column().is_some()
+            && self.cased_mark(&[column]).is_none()
     }
 
     /// For an order with a LIMIT, which may end at `'a'` and never read `'a\t'`: conditions that fail at such a row.

@@ -32,7 +32,7 @@ impl Translator<'_> {
 
     /// The values of a subquery's only row, each as a subquery of its own.
     pub(super) fn first_row(&mut self, query: &Query) -> Result<Vec<Typed>, MysqlError> {
-        let (sql, outputs, has_digits) = self.query_with_digits(query)?;
+        let (sql, outputs, has_digits) = self.query_with_digits(query, false)?;
         let sql = as_operand(query, sql);
         if outputs.len() > 1 && sql.has(Trait::Random) {
             return Err(MysqlError::unsupported("a row with a random value"));

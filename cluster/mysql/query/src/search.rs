@@ -3,7 +3,7 @@
 //! `mysql_match` decides by reading a row, and the gate lets the key's index propose the rows for it (ADR 221). Their
 //! relevance depends on how many rows of the table have each word, which a subquery counts once.
 
-use sqlparser::ast::{Expr, ObjectName, SearchModifier, Select, Value as Literal};
+use sqlparser::ast::{BinaryOperator, Expr, ObjectName, SearchModifier, Select, Value as Literal};
 use tidegate_mysql_functions::{errors, words};
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::{Form, Table};
@@ -12,10 +12,64 @@ use tidegate_mysql_schema::types::MysqlError;
 use tidegate_sql::names;
 
 use super::lookups::conjuncts;
-use super::order::Sorted;
 use super::sql::{Joined, Sql, Trait, compose};
 use super::typed::{Origin, Typed};
 use super::{Scoped, Translator, Within};
+
+/// A search of one table, in the terms of the engine's functions.
+struct Search {
+    table: Sql,
+    wanted: Sql,
+    manner: String,
+    texts: Sql,
+    /// MyISAM reads the table for a search in boolean mode, and does not sort what it finds.
+    is_scan: bool,
+}
+
+impl Search {
+    /// Returns the arguments of `mysql_match`.
+    fn arguments(&self) -> Sql {
+        compose("{}, {}, {}", &[&self.wanted, &self.manner, &self.texts])
+    }
+
+    fn relevance(&self) -> Sql {
+        compose(
+            "mysql_match_rank((SELECT mysql_match_counts(group_concat(mysql_match_words({search})), \
+             (SELECT count(*) FROM {table})) FROM {table} WHERE mysql_match_any({search})), {search})",
+            &[&self.arguments(), &self.table],
+        )
+    }
+
+    fn expanded_relevance(&self) -> Sql {
+        let row = compose("{}, {}", &[&self.manner, &self.texts]);
+        let words = compose("group_concat(mysql_expansion_words({}), '')", &[&row]);
+        let added = compose(
+            "(SELECT mysql_expansion({wanted}, {manner}, (SELECT {words} FROM {table} WHERE mysql_match({search})), \
+             (SELECT {words} FROM {table}), (SELECT count(*) FROM {table})))",
+            &[
+                &self.wanted,
+                &self.manner,
+                &words,
+                &self.table,
+                &self.arguments(),
+            ],
+        );
+        compose(
+            "mysql_expansion_rank({}, {}, {})",
+            &[&added, &self.relevance(), &row],
+        )
+    }
+}
+
+fn expands(how: Option<&SearchModifier>) -> bool {
+    matches!(
+        how,
+        Some(
+            SearchModifier::WithQueryExpansion
+                | SearchModifier::InNaturalLanguageModeWithQueryExpansion
+        )
+    )
+}
 
 impl Translator<'_> {
     /// True for rows with the words.
@@ -25,11 +79,12 @@ impl Translator<'_> {
         wanted: &Literal,
         how: Option<&SearchModifier>,
     ) -> Result<Typed, MysqlError> {
-        let (_, _, search) = self.search(columns, wanted, how)?;
-        Ok(Typed::new(
-            compose("mysql_match({search})", &[&search]),
-            Class::Integer,
-        ))
+        let search = self.search(columns, wanted, how)?;
+        let sql = match expands(how) {
+            true => compose("({} > 0)", &[&search.expanded_relevance()]),
+            false => compose("mysql_match({})", &[&search.arguments()]),
+        };
+        Ok(Typed::new(sql, Class::Integer))
     }
 
     /// How well a row fits; 0 for one that is not found.
@@ -39,57 +94,58 @@ impl Translator<'_> {
         wanted: &Literal,
         how: Option<&SearchModifier>,
     ) -> Result<Typed, MysqlError> {
-        let (table, alias, search) = self.search(columns, wanted, how)?;
-        let sql = compose(
-            "mysql_match_rank((SELECT mysql_match_counts(group_concat(mysql_match_words({search})), \
-             (SELECT count(*) FROM {table})) FROM {table} WHERE mysql_match_any({search})), {search})",
-            &[&search, &Sql::table(&table, &alias).marked(Trait::Query)],
-        );
+        let search = self.search(columns, wanted, how)?;
+        let sql = match expands(how) {
+            true => search.expanded_relevance(),
+            false => search.relevance(),
+        };
         Ok(Typed::new(sql, Class::Double))
     }
 
-    /// The order of a SELECT that names none: the best rows first, if it searches one table in natural language.
+    /// Returns the relevance by which a SELECT without ORDER BY gives its rows, if it searches a FULLTEXT key.
     pub(super) fn order_by_relevance(
         &mut self,
         select: &Select,
-    ) -> Result<Vec<Sorted>, MysqlError> {
-        let is_one_table = self.sources().len() == 1;
-        for condition in select
-            .selection
-            .iter()
-            .filter(|_| is_one_table)
-            .flat_map(conjuncts)
-        {
-            if let Expr::MatchAgainst {
+    ) -> Result<Option<Typed>, MysqlError> {
+        for condition in select.selection.iter().flat_map(conjuncts) {
+            let search = match condition {
+                Expr::BinaryOp {
+                    left,
+                    op: BinaryOperator::Gt,
+                    ..
+                } => left,
+                other => other,
+            };
+            let Expr::MatchAgainst {
                 columns,
                 match_value,
-                opt_search_modifier: None | Some(SearchModifier::InNaturalLanguageMode),
-            } = condition
-            {
-                // An alias may have the name of a searched column.
-                let aliases = std::mem::take(&mut self.scope().aliases);
-                let relevance = self.in_clause(Within::Where, |this| {
-                    this.relevance(columns, &match_value.value, None)
-                });
-                self.scope().aliases = aliases;
-                return Ok(vec![(relevance?, true)]);
-            }
+                opt_search_modifier,
+            } = search
+            else {
+                continue;
+            };
+            let (wanted, how) = (&match_value.value, opt_search_modifier.as_ref());
+            // An alias may have the name of a searched column.
+            let aliases = std::mem::take(&mut self.scope().aliases);
+            let relevance = self.in_clause(Within::Where, |this| {
+                let sorts = !this.search(columns, wanted, how)?.is_scan;
+                sorts
+                    .then(|| this.relevance(columns, wanted, how))
+                    .transpose()
+            });
+            self.scope().aliases = aliases;
+            return relevance;
         }
-        Ok(Vec::new())
+        Ok(None)
     }
 
-    /// The table's stored name, its alias, and the arguments of `mysql_match`.
     fn search(
         &mut self,
         columns: &[ObjectName],
         wanted: &Literal,
         how: Option<&SearchModifier>,
-    ) -> Result<(String, String, Sql), MysqlError> {
-        let is_boolean: u8 = match how {
-            None | Some(SearchModifier::InNaturalLanguageMode) => 0,
-            Some(SearchModifier::InBooleanMode) => 1,
-            Some(_) => return Err(MysqlError::unsupported("WITH QUERY EXPANSION")),
-        };
+    ) -> Result<Search, MysqlError> {
+        let is_boolean = u8::from(matches!(how, Some(SearchModifier::InBooleanMode)));
         let columns = columns.iter().map(|column| {
             let parts = column.0.iter().filter_map(|part| part.as_ident()).cloned();
             let column = match &parts.collect::<Vec<_>>()[..] {
@@ -99,34 +155,30 @@ impl Translator<'_> {
             self.spend(column.size()).map(|()| column)
         });
         let columns = columns.collect::<Result<Vec<Typed>, _>>()?;
-        let (table, alias) = self.check_key(&columns, is_boolean == 1)?;
+        let (table, alias, is_scan) = self.check_key(&columns, is_boolean == 1)?;
         let mark = self
             .context
             .definitions
             .stored(&table)
             .and_then(|table| mark_of(table, &columns));
-        let manner = mark.map_or(is_boolean.to_string(), |mark| {
-            format!("'{is_boolean} {mark}'")
-        });
-        let wanted = self.literal(wanted)?;
-        let texts: Vec<Sql> = columns.iter().map(Typed::text).collect();
-        Ok((
-            table,
-            alias,
-            compose(
-                "{}, {manner}, {}",
-                &[&wanted.text(), &manner, &texts.joined(", ")],
-            ),
-        ))
+        Ok(Search {
+            table: Sql::table(&table, &alias).marked(Trait::Query),
+            wanted: self.literal(wanted)?.text(),
+            manner: mark.map_or(is_boolean.to_string(), |mark| {
+                format!("'{is_boolean} {mark}'")
+            }),
+            texts: Vec::from_iter(columns.iter().map(Typed::text)).joined(", "),
+            is_scan,
+        })
     }
 
-    /// MySQL searches by a key over just these columns, which MyISAM does not need in boolean mode. Gives the name and the
-    /// alias of their table.
+    /// MySQL searches by a key over just these columns, which MyISAM does not need in boolean mode. Returns the name and the
+    /// alias of their table, and true if it is read without a key.
     fn check_key(
         &self,
         columns: &[Typed],
         is_boolean: bool,
-    ) -> Result<(String, String), MysqlError> {
+    ) -> Result<(String, String, bool), MysqlError> {
         let origins: Option<Vec<_>> = columns.iter().map(|c| c.origin.as_ref()).collect();
         let table = origins.as_ref().and_then(|all| {
             let Origin { alias, table, .. } = all.first()?;
@@ -149,7 +201,7 @@ impl Translator<'_> {
                 .iter()
                 .any(|it| names::same(it, &table.engine));
         match scans || keys.any(|key| key.kind == KeyKind::Fulltext && is_it(&key.parts)) {
-            true => Ok((table.name.clone(), origins[0].alias.clone())),
+            true => Ok((table.name.clone(), origins[0].alias.clone(), scans)),
             false => Err(no_key()),
         }
     }

@@ -42,6 +42,8 @@ pub(super) struct Reader {
     is_from: bool,
     /// It only searches the rows, as IN and EXISTS do.
     is_search: bool,
+    /// It gives the rows AUTO_INCREMENT values, in their order.
+    assigns_ids: bool,
 }
 
 impl Reader {
@@ -51,6 +53,7 @@ impl Reader {
         takes_digits: false,
         is_from: false,
         is_search: false,
+        assigns_ids: false,
     };
 }
 
@@ -74,10 +77,9 @@ impl Translator<'_> {
         self.allow_chosen_id_in_query(query);
         let reader = Reader {
             is_query: false,
-            is_from: false,
-            is_search: false,
             is_stored: false,
             takes_digits: is_plain_select(query) && !self.site.is_in_schema,
+            ..Reader::QUERY
         };
         let (sql, outputs) = self.naming(Naming::Result, |this| this.query_for(query, reader))?;
         steps.extend(self.chosen_id_step(&Sql::EMPTY)?);
@@ -141,12 +143,14 @@ impl Translator<'_> {
     pub fn query_with_digits(
         &mut self,
         query: &Query,
+        assigns_ids: bool,
     ) -> Result<(Sql, Vec<Output>, bool), MysqlError> {
         let is_select = matches!(*query.body, SetExpr::Select(_));
         let selects_digits = is_select && self.keeps_scales();
         let reader = Reader {
             takes_digits: selects_digits,
             is_stored: !is_select,
+            assigns_ids,
             ..Reader::QUERY
         };
         let (sql, outputs) =
@@ -164,10 +168,7 @@ impl Translator<'_> {
             query,
             Reader {
                 is_query: is_read,
-                is_from: false,
-                is_search: false,
-                is_stored: true,
-                takes_digits: false,
+                ..Reader::QUERY
             },
         )
     }
@@ -284,10 +285,26 @@ impl Translator<'_> {
             is_row_by_row,
         } = self.clauses(select, (order, tail.is_some()), &mut from, &mut conditions)?;
         self.fit_to_recursion(&mut outputs)?;
-        let order = match order.is_empty() && is_row_by_row && (limit.is_some() || !reader.is_query)
-        {
-            true => self.order_by_relevance(select)?,
-            false => order,
+        let by_relevance =
+            match order.is_empty() && is_row_by_row && (limit.is_some() || !reader.is_query) {
+                true => self.order_by_relevance(select)?,
+                false => None,
+            };
+        // A sort computes the values of all rows, also of those that a LIMIT drops.
+        let has_effect =
+            |it: &Output| it.1.sql.has(Trait::Random) || it.1.sql.has(Trait::StoredCall);
+        let shows_order = (limit.is_some() || (reader.assigns_ids && tail.is_some()))
+            && outputs.iter().any(|it| !it.1.is_constant())
+            && !outputs.iter().any(has_effect);
+        let order = match by_relevance {
+            Some(relevance) => vec![(relevance, true)],
+            None if is_row_by_row
+                && !self.query.is_recursive
+                && (shows_order || !order.is_empty()) =>
+            {
+                self.with_ties(order, select.selection.as_ref(), limit.is_some())
+            }
+            None => order,
         };
         if let Some(limit) = limit.filter(|_| is_row_by_row)
             && let Some(first) = self.first_rows(&from, conditions.first(), &order, limit)?
@@ -333,11 +350,7 @@ impl Translator<'_> {
             }
         }
         let may_go_unused = reader.is_from || (limit.is_some() && !order.is_empty());
-        if self.defers()
-            && may_go_unused
-            && select.distinct != Some(Distinct::Distinct)
-            && !self.site.is_in_condition
-        {
+        if self.defers() && may_go_unused && select.distinct != Some(Distinct::Distinct) {
             for (_, typed) in &mut outputs {
                 typed.is_deferred = is_row_by_row
                     && is_computed(typed)

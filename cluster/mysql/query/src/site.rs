@@ -8,7 +8,6 @@ use tidegate_mysql_schema::definitions::View;
 use tidegate_mysql_schema::types::MysqlError;
 
 use super::Translator;
-use super::moments::TimeChecks;
 use super::scope::{Naming, Scope};
 
 /// A part of a statement. It prints as MySQL's errors name it.
@@ -48,16 +47,14 @@ pub struct Site {
     pub depth: usize,
     /// In a WHERE or an ON, or in a subquery of one.
     pub is_in_condition: bool,
+    /// An earlier term of an OR may decide the result.
+    pub is_behind_or: bool,
     /// In a statement that stores rows or deletes them.
     pub is_write: bool,
-    /// In an INSERT … SELECT.
-    pub copies_rows: bool,
     /// A division by zero is an error.
     pub refuses_zero: bool,
     /// A string that is no number is an error where one is wanted.
     pub refuses_words: bool,
-    /// Which comparisons fail for a value that is no date or time.
-    pub time_checks: TimeChecks,
     /// The text goes into the engine's schema, where it has only SQLite's functions.
     pub is_in_schema: bool,
     /// The expression is that of a key, and is read for its type.
@@ -70,11 +67,10 @@ impl Site {
         clause: Within::FieldList,
         depth: 0,
         is_in_condition: false,
+        is_behind_or: false,
         is_write: false,
-        copies_rows: false,
         refuses_zero: false,
         refuses_words: false,
-        time_checks: TimeChecks::None,
         is_in_schema: false,
         is_key: false,
     };

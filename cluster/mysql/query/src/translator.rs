@@ -52,6 +52,8 @@ pub struct StatementState<'a> {
     pub(super) lookups: Option<&'a Lookups>,
     /// The select lists of its text and of its views, by the address of each text that was needed.
     pub(super) titles: HashMap<usize, Titles>,
+    /// The innermost function reads these columns as dates.
+    pub(super) date_columns: Vec<Sql>,
     /// What the text binds, in order.
     pub parameters: Vec<Parameter>,
     /// The index hints of the tables that it has named so far.
@@ -123,6 +125,7 @@ impl<'a> Translator<'a> {
                 },
                 contents: input.contents,
                 lookups: input.lookups,
+                date_columns: Vec::new(),
                 titles: HashMap::new(),
                 parameters: Vec::new(),
                 hints: Vec::new(),

@@ -43,6 +43,11 @@ impl Translator<'_> {
         };
         let strings = Strings::of(args);
         let sql = match class {
+            Class::Text if let Some(mark) = self.cased_mark(&Vec::from_iter(args)) => {
+                let keyed =
+                    |it: &Typed| compose("mysql_order_keyed({}, '{}')", &[&it.text(), &mark]);
+                return strings.result(compose("mysql_unkeyed({})", &[&of(&keyed)]));
+            }
             Class::Text
                 if strings.derivation.trims
                     && self

@@ -49,7 +49,8 @@ impl Translator<'_> {
                 message,
             ));
         }
-        let window = self.over(over)?;
+        let counts_rows = matches!(name, "row_number" | "ntile" | "lag" | "lead");
+        let window = self.over(over, counts_rows)?;
         let over = &window.clause;
         let call = if OWN.contains(&name) {
             let mut args = self.expressions(arguments(list)?)?;
@@ -90,7 +91,8 @@ impl Translator<'_> {
         })
     }
 
-    fn over(&mut self, over: &WindowType) -> Result<Window, MysqlError> {
+    /// A function that `counts_rows` has no peers, so the primary key can break the ties of its order.
+    fn over(&mut self, over: &WindowType, counts_rows: bool) -> Result<Window, MysqlError> {
         let spec = &self.with_named_windows(over)?;
         let (mut parts, mut partition) = (Vec::new(), Vec::new());
         if !spec.partition_by.is_empty() {
@@ -108,6 +110,10 @@ impl Translator<'_> {
                     true => typed.number() + way,
                     false => self.sort_key(&typed) + way,
                 });
+            }
+            if counts_rows && !self.scope().has_group_by && !self.scope().needs_groups {
+                let ties = self.keys_of_rows(&[], false);
+                terms.extend(ties.iter().map(|it| self.sort_key(it)));
             }
             parts.push(compose("ORDER BY {}", &[&terms.joined(", ")]));
         }

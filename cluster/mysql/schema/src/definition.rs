@@ -76,17 +76,17 @@ pub struct Table {
 impl Table {
     /// Reads a stored definition.
     pub fn read(create: &CreateTable) -> Result<Self, MysqlError> {
-        Self::without_columns(create, &Charset::default())?.filled(
+        Self::without_columns(create, (&Charset::default(), "InnoDB"))?.filled(
             create,
             &create.columns,
             Vec::new(),
         )
     }
 
-    /// Reads a client's CREATE TABLE in a database with this `default`, and with the columns of `CREATE TABLE … SELECT`.
+    /// Reads a client's CREATE TABLE with this `default` character set and storage engine, and with the columns of `CREATE TABLE … SELECT`.
     pub fn read_with(
         create: &CreateTable,
-        default: &Charset,
+        default: (&Charset, &str),
         selected: Vec<ColumnDefinition>,
     ) -> Result<Self, MysqlError> {
         let table = Self::without_columns(create, default)?;
@@ -94,10 +94,13 @@ impl Table {
         table.filled(create, &columns, selected)
     }
 
-    fn without_columns(create: &CreateTable, default: &Charset) -> Result<Self, MysqlError> {
+    fn without_columns(
+        create: &CreateTable,
+        (default, engine): (&Charset, &str),
+    ) -> Result<Self, MysqlError> {
         let mut table = Self {
             name: last_name(&create.name)?,
-            engine: "InnoDB".into(),
+            engine: engine.into(),
             ..Self::default()
         };
         if let CreateTableOptions::Plain(options) = &create.table_options {

@@ -8,6 +8,7 @@ use sqlparser::ast::{
 };
 use sqlparser::dialect::MySqlDialect;
 use sqlparser::tokenizer::{Token, Tokenizer};
+use tidegate_mysql_functions::errors;
 
 use super::column_type::quote_name;
 use super::definition::{bare, word_of};
@@ -234,6 +235,34 @@ impl ForeignKey {
             }
         }
         text
+    }
+
+    /// Returns error 1451 for a write to the parent of this key, which the table `child` has.
+    pub fn protects_parent(&self, database: &str, child: &str) -> MysqlError {
+        let key = self.in_error(database, child);
+        let message = format!("Cannot delete or update a parent row: {key}");
+        MysqlError::of(errors::ROW_IS_REFERENCED, message)
+    }
+
+    /// Returns error 1452 for a row of `child` that lacks its parent.
+    pub fn lacks_parent(&self, database: &str, child: &str) -> MysqlError {
+        let key = self.in_error(database, child);
+        let message = format!("Cannot add or update a child row: {key}");
+        MysqlError::of(errors::NO_REFERENCED_ROW, message)
+    }
+
+    fn in_error(&self, database: &str, child: &str) -> String {
+        let shown = |action: Option<&'static str>| action.filter(|it| *it != "NO ACTION");
+        let key = Self {
+            on_delete: shown(self.on_delete),
+            on_update: shown(self.on_update),
+            ..self.clone()
+        };
+        let [database, child] = [database, child].map(quote_name);
+        format!(
+            "a foreign key constraint fails ({database}.{child}, {})",
+            key.show()
+        )
     }
 }
 

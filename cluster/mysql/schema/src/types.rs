@@ -7,6 +7,7 @@ use tidegate_mysql_functions::dates::Moment as Instant;
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::fit::Fit;
 use tidegate_mysql_functions::parse_date::Parsed;
+use tidegate_mysql_functions::read_date;
 use tidegate_mysql_functions::time_arguments::{compared_moment, compared_time};
 use tidegate_sql::statement_options::StatementOptions;
 use tidegate_sql::value::Value;
@@ -105,7 +106,9 @@ pub enum Parameter {
     Number(usize),
     /// The same as a day, or with so many digits behind the second.
     Moment(usize, Option<u8>),
-    /// The same as a time of day.
+    /// The number 1, or error 1525 if the n-th parameter is no date.
+    IsDate(usize),
+    /// The n-th as a time of day.
     Span(usize),
     /// The same, made fit for the column that it goes into.
     Fitted(usize, Arc<Fit>),
@@ -453,6 +456,14 @@ impl Parameter {
             Self::Given(n) => of(n),
             Self::Number(n) => numeric(&of(n)),
             Self::Moment(n, digits) => as_moment(of(n), *digits),
+            Self::IsDate(n) => match of(n) {
+                value @ Value::Text(_) if read_date::compared(&value).is_none() => {
+                    let given = value.as_text().unwrap_or_default();
+                    let message = format!("Incorrect DATETIME value: '{given:.128}'");
+                    return Err(MysqlError::of(errors::WRONG_VALUE, message));
+                }
+                _ => Value::Integer(1),
+            },
             Self::Span(n) => match of(n) {
                 Value::Null => Value::Null,
                 value => Value::Text(compared_time(&value)),

@@ -273,7 +273,7 @@ impl Connection {
                 prepared.give_back();
                 return Ok(());
             }
-            Command::Execute { id, parameters } if self.visit.is_none() => {
+            Command::Execute { id, parameters, .. } if self.visit.is_none() => {
                 // The run fails, but notes the types, which a client may send only once.
                 prepared.refuse(id, refusal.clone());
                 prepared.run(id, parameters).ok();
@@ -352,7 +352,12 @@ impl Connection {
             Command::Quit => return Err(Broken::Gone),
             Command::Query(text) => return self.query(text).await,
             Command::Prepare(text) => return self.prepare(text).await,
-            Command::Execute { id, parameters } => {
+            Command::Fetch { id, rows } => return Box::pin(self.fetch(id, rows)).await,
+            Command::Execute {
+                id,
+                opens_cursor,
+                parameters,
+            } => {
                 let copied = self.session.prepared().bytes_of(id);
                 if let Err(refusal) = statement_memory::room_for(copied).await {
                     self.session.prepared_mut().refuse(id, refusal);
@@ -374,8 +379,12 @@ impl Connection {
                 if !self.session.history().results.is_empty() {
                     Box::pin(self.show_results(Form::Binary)).await?;
                 }
-                let answer = answer?;
-                return self.show(answer, Form::Binary, false).await;
+                return match answer? {
+                    Answer::Rows { columns, rows } if opens_cursor => {
+                        Box::pin(self.open_cursor(id, &columns, rows)).await
+                    }
+                    answer => self.show(answer, Form::Binary, false).await,
+                };
             }
             Command::Statistics => {
                 let text = format!("Tidegate {VERSION}");

@@ -1,16 +1,17 @@
-//! Which value is there already, and for which key; and which key a row has no parent for.
+//! Which value is there already, and for which key.
 //!
 //! The engine names the columns of a key that would have a value twice; MySQL's clients look for the value
 //! and the key's name. Both are found again in the statement and the table's definition.
 
 use tidegate_mysql_dialect::Definitions;
 use tidegate_mysql_schema::Write;
+use tidegate_mysql_schema::mark::called;
 use tidegate_mysql_wire::variables::text_of;
 
 /// So much of a value is told.
 const VALUE_CHARS_MAX: usize = 64;
 
-/// MariaDB's sentence for the engine's, which ends with columns: `failed: t.a, t.b`.
+/// MySQL's sentence for the engine's, which ends with columns: `failed: t.a, t.b`.
 pub fn told(engine: &str, write: &Write, tables: &Definitions) -> Option<String> {
     let (_, columns) = engine.rsplit_once("failed: ")?;
     let columns: Vec<&str> = columns.trim_end_matches(')').split(", ").collect();
@@ -39,20 +40,8 @@ pub fn told(engine: &str, write: &Write, tables: &Definitions) -> Option<String>
     let found: Option<Vec<String>> = found.collect();
     let entry = found.map_or_else(|| "?".to_owned(), |found| found.join("-"));
     let entry: String = entry.chars().take(VALUE_CHARS_MAX).collect();
-    Some(format!("Duplicate entry '{entry}' for key '{key}'"))
-}
-
-/// MySQL's sentence for a row without its parent, where the table refers to one other only.
-pub fn child(write: &Write, tables: &Definitions, database: &str) -> Option<String> {
-    let table = tables.table(&write.table)?;
-    let [key] = &table.foreign_keys[..] else {
-        return None;
-    };
-    Some(format!(
-        "Cannot add or update a child row: a foreign key constraint fails (`{database}`.`{}`, {})",
-        table.name,
-        key.show()
-    ))
+    let table = called(table);
+    Some(format!("Duplicate entry '{entry}' for key '{table}.{key}'"))
 }
 
 #[cfg(test)]
@@ -68,22 +57,22 @@ mod tests {
             (
                 "INSERT INTO \"u\" (\"name\", \"mail\") VALUES ('x', ?1)",
                 "u.mail",
-                "Duplicate entry 'a@x.y' for key 'mail'",
+                "Duplicate entry 'a@x.y' for key 'u.mail'",
             ),
             (
                 "INSERT INTO \"u\" (\"a\", \"b\") VALUES (?2, ?1) ON CONFLICT DO NOTHING",
                 "u.a, u.b",
-                "Duplicate entry '7-a@x.y' for key 'a_b'",
+                "Duplicate entry '7-a@x.y' for key 'u.a_b'",
             ),
             (
                 "INSERT INTO \"u\" (\"a\") VALUES (1), (2)",
                 "u.a",
-                "Duplicate entry '?' for key 'a'",
+                "Duplicate entry '?' for key 'u.a'",
             ),
             (
                 "UPDATE \"u\" SET \"b\" = 1, \"a\" = ?2 WHERE \"a\" = 3",
                 "u.a",
-                "Duplicate entry '7' for key 'a'",
+                "Duplicate entry '7' for key 'u.a'",
             ),
         ] {
             let engine = format!("(UNIQUE constraint failed: {failed})");

@@ -31,6 +31,7 @@ mod connection;
 pub mod counts;
 mod credential;
 mod crossing;
+mod cursor;
 mod diagnostics;
 mod directory;
 mod dump_state;

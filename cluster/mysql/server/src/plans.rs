@@ -55,6 +55,8 @@ pub struct Key {
     pub zone: Option<String>,
     /// Its `collation_connection`, unless that is the default.
     pub collation: Option<String>,
+    /// Its `default_storage_engine`, unless that is InnoDB.
+    pub engine: Option<String>,
     /// `group_concat_max_len`.
     pub concat_bytes_max: Option<i64>,
     /// `character_set_client` is binary.
@@ -447,6 +449,7 @@ mod tests {
             foreign_key_checks: true,
             zone: None,
             collation: None,
+            engine: None,
             concat_bytes_max: None,
             sends_bytes: false,
             subtracts_signed: false,

@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use tidegate_engine::Value;
 use tidegate_mysql_functions::errors;
 
+use super::cursor::Cursor;
 use super::error::out_of_memory;
 use tidegate_front::retained::Retained;
 use tidegate_mysql_dialect::MysqlError;
@@ -47,6 +48,8 @@ struct One {
     long_bytes: usize,
     /// Why a piece was not taken. The next run is told.
     refused: Option<MysqlError>,
+    /// It stays behind when the session goes to another shard.
+    cursor: Option<Box<Cursor>>,
 }
 
 impl One {
@@ -115,6 +118,7 @@ impl Prepared {
             long: vec![None; count],
             long_bytes: 0,
             refused: None,
+            cursor: None,
         };
         self.statements.insert(self.last, one);
         Ok(self.last)
@@ -159,6 +163,7 @@ impl Prepared {
 
     /// Forgets a statement; one that is not known is no error.
     pub fn close(&mut self, id: u32) {
+        self.take_cursor(id).ok();
         if let Some(one) = self.statements.remove(&id) {
             self.names.retain(|_, named| *named != id);
             self.text_bytes -= one.text_bytes;
@@ -166,8 +171,28 @@ impl Prepared {
         }
     }
 
-    /// Forgets what came in advance.
+    /// Keeps the cursor of a statement that has none.
+    pub(super) fn keep_cursor(&mut self, id: u32, cursor: Box<Cursor>) -> Result<(), MysqlError> {
+        let one = self.statements.get_mut(&id).ok_or_else(|| unknown(id))?;
+        if !self.memory.resize(self.bytes + cursor.memory()) {
+            return Err(out_of_memory("this cursor"));
+        }
+        self.bytes += cursor.memory();
+        one.cursor = Some(cursor);
+        Ok(())
+    }
+
+    pub(super) fn take_cursor(&mut self, id: u32) -> Result<Option<Box<Cursor>>, MysqlError> {
+        let one = self.statements.get_mut(&id).ok_or_else(|| unknown(id))?;
+        Ok(one
+            .cursor
+            .take()
+            .inspect(|cursor| self.bytes -= cursor.memory()))
+    }
+
+    /// Forgets what came in advance, and the cursor.
     pub fn reset(&mut self, id: u32) -> Result<(), MysqlError> {
+        self.take_cursor(id)?;
         let one = self.statements.get_mut(&id).ok_or_else(|| unknown(id))?;
         self.bytes -= one.forget_long();
         one.refused = None;

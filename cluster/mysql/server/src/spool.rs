@@ -1,4 +1,4 @@
-//! Keeps the file of a LOAD DATA until its client has sent all of it (ADR 448).
+//! Keeps the file of a LOAD DATA until its client has sent all of it (ADR 448), or the rows of a cursor until they are fetched.
 
 use std::fs::File;
 use std::os::unix::fs::FileExt;
@@ -13,7 +13,7 @@ use tidegate_node::capacity::Descriptor;
 use tokio::runtime::Handle;
 
 /// A file goes to the disk and comes back in pieces of about this size. A smaller one stays in memory.
-const PIECE_BYTES: u64 = 64 << 10;
+pub(super) const PIECE_BYTES: u64 = 64 << 10;
 /// One spool takes at most this much of the disk.
 const FILE_BYTES_MAX: u64 = 1 << 30;
 /// Spools leave this much free, which is more than writes need beside the reserve.

@@ -31,6 +31,7 @@ mod sleep;
 pub(crate) mod step;
 mod temporary;
 mod used_variables;
+mod violations;
 
 use std::pin::Pin;
 use std::sync::Arc;

@@ -26,7 +26,7 @@ impl Typed {
             F::Text if self.holds_time => compose("mysql_as_number({})", &[value]),
             F::Json if self.is_document() => self.json_as(Class::Double).sql,
             F::Text | F::Bytes | F::Json => {
-                self.read_leniently(compose("mysql_number({})", &[value]).marked(Trait::Warns))
+                compose("mysql_number({})", &[value]).marked(Trait::Warns)
             }
             F::Integer | F::Bit | F::Decimal if self.may_be_digits() => {
                 compose("mysql_number({})", &[self.digits().unwrap_or(value)])
@@ -96,23 +96,7 @@ impl Typed {
                     }],
                 )
             }
-            _ => self.read_leniently(compose("mysql_signed({})", &[&self.whole_number()])),
-        }
-    }
-
-    /// Returns it for a function that reads a DECIMAL. A blank string of a [lenient](Self::is_lenient) column is zero.
-    pub fn decimal_operand(&self) -> Sql {
-        match self.is_lenient {
-            true => compose("iif(trim({text}) = '', '0', {text})", &[&self.sql]),
-            false => self.operand(),
-        }
-    }
-
-    fn read_leniently(&self, number: Sql) -> Sql {
-        if self.is_lenient {
-            held(&number, false)
-        } else {
-            number
+            _ => compose("mysql_signed({})", &[&self.whole_number()]),
         }
     }
 

@@ -160,9 +160,7 @@ impl Typed {
         if self.is_of_foreign() {
             return Self::new(self.operand(), Class::Text).over([self]);
         }
-        let mut plain = self.clone();
-        plain.cast_from.take_if(|it| *it == EXTRACTED);
-        plain.json_as(class)
+        self.json_as(class)
     }
 
     /// What a document is on its way to a number of this class; any other value as it is.
@@ -179,13 +177,7 @@ impl Typed {
                 Class::Text,
             ),
             Class::Integer => ("mysql_json_number({}, 1)", Class::Text),
-            // As in MariaDB, an extracted `null`, array or object is 0 without a warning.
-            Class::Decimal if self.is_extracted() => ("mysql_json_number({}, 2)", Class::Text),
             Class::Decimal => ("mysql_json_number({}, 0)", Class::Text),
-            _ if self.is_extracted() => (
-                "(mysql_number(mysql_json_number({}, 2)) * 1.0)",
-                Class::Double,
-            ),
             _ => ("mysql_json_number({})", Class::Double),
         };
         Self::new(compose(template, &[&self.sql]), class).over([self])

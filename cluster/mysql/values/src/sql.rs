@@ -29,7 +29,7 @@ pub enum Trait {
     Collate,
     /// It has a BETWEEN, whose operand the engine copies.
     Between,
-    /// It divides, or reads a string as a number, which can warn or fail.
+    /// It converts a value, or divides, which can warn or fail.
     Warns,
     /// It decodes numbers or text to bytes, which may be NUL.
     Decodes,

@@ -73,8 +73,6 @@ pub struct Typed {
     pub aggregate: bool,
     /// For a column of a result: its warning is raised where it is read.
     pub is_deferred: bool,
-    /// For a column of strings: reading it as a number only warns, also in a strict write.
-    pub is_lenient: bool,
     /// For a quotient that a subquery in FROM selects: the column holds its [digits](Self::digits).
     pub gives_digits: bool,
     /// For a column.
@@ -101,7 +99,6 @@ impl Typed {
             bond: Bond::Whole,
             aggregate: false,
             is_deferred: false,
-            is_lenient: false,
             gives_digits: false,
             origin: None,
             content: None,

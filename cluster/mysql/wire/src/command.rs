@@ -12,6 +12,9 @@ use super::packet::Fields;
 /// Flag of a parameter's type: it has no sign.
 const UNSIGNED: u8 = 0x80;
 
+/// MySQL heeds no other flag of an execution.
+const READ_ONLY_CURSOR: u8 = 1;
+
 /// One command.
 #[derive(Debug, PartialEq)]
 pub enum Command<'a> {
@@ -37,8 +40,17 @@ pub enum Command<'a> {
     Execute {
         /// Which.
         id: u32,
+        /// The rows are to wait for [`Self::Fetch`].
+        opens_cursor: bool,
         /// Its parameters.
         parameters: &'a [u8],
+    },
+    /// Sends rows of a statement's cursor.
+    Fetch {
+        /// The statement has this number.
+        id: u32,
+        /// At most so many rows are sent.
+        rows: u64,
     },
     /// A part of a long parameter. It is not answered.
     LongData {
@@ -51,7 +63,7 @@ pub enum Command<'a> {
     },
     /// Forgets a statement. It is not answered.
     Close(u32),
-    /// Forgets the long parameters of a statement.
+    /// Forgets the long parameters and the cursor of a statement.
     Reset(u32),
     /// Whether a text may hold several statements.
     SeveralStatements(bool),
@@ -83,10 +95,12 @@ impl<'a> Command<'a> {
             22 => Self::Prepare(fields.rest()),
             23 => {
                 let id = id(fields)?;
-                // No cursor is asked for, and one time.
-                fields.take(5)?;
+                let opens_cursor = fields.byte()? & READ_ONLY_CURSOR != 0;
+                // The number of runs is always 1.
+                fields.take(4)?;
                 Self::Execute {
                     id,
+                    opens_cursor,
                     parameters: fields.rest(),
                 }
             }
@@ -98,6 +112,10 @@ impl<'a> Command<'a> {
             25 => Self::Close(id(fields)?),
             26 => Self::Reset(id(fields)?),
             27 => Self::SeveralStatements(fields.number(2)? == 0),
+            28 => Self::Fetch {
+                id: id(fields)?,
+                rows: fields.number(4)?,
+            },
             31 => Self::ResetConnection,
             _ => return None,
         })
@@ -249,6 +267,7 @@ mod tests {
                 &[23, 1, 0, 0, 0, 0, 1, 0, 0, 0, 7],
                 Command::Execute {
                     id: 1,
+                    opens_cursor: false,
                     parameters: &[7],
                 },
             ),

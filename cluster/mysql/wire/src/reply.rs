@@ -17,6 +17,8 @@ pub mod status {
     pub const IN_TRANSACTION: u16 = 1;
     pub const AUTOCOMMIT: u16 = 1 << 1;
     pub const MORE_RESULTS: u16 = 1 << 3;
+    pub const CURSOR_EXISTS: u16 = 1 << 6;
+    pub const LAST_ROW_SENT: u16 = 1 << 7;
     pub const NO_BACKSLASH_ESCAPES: u16 = 1 << 9;
     pub const OUT_PARAMETERS: u16 = 1 << 12;
 }
@@ -103,6 +105,16 @@ impl Manner<'_> {
     pub fn columns(&self, packets: &mut Packets, columns: &[Column], status: u16) {
         packets.add(|out| put_length(out, columns.len() as u64));
         self.definitions(packets, columns, status);
+    }
+
+    /// The columns of a result whose rows wait in a cursor. One packet ends them, whichever kind the client wants.
+    pub fn cursor(&self, packets: &mut Packets, columns: &[Column], status: u16, warnings: u16) {
+        let without_eof = Self {
+            can: self.can | can::DEPRECATE_EOF,
+            ..*self
+        };
+        without_eof.columns(packets, columns, status);
+        self.end(packets, status | status::CURSOR_EXISTS, warnings);
     }
 
     /// Each column by itself; nothing for none.
@@ -197,8 +209,13 @@ impl Manner<'_> {
 
 /// One row.
 pub fn row(packets: &mut Packets, columns: &[Column], row: &[Value], form: Form) {
+    packets.add(|out| put_row(out, columns, row, form));
+}
+
+/// The payload of a row's packet.
+pub fn put_row(out: &mut Vec<u8>, columns: &[Column], row: &[Value], form: Form) {
     let cells = || columns.iter().zip(row);
-    packets.add(|out| match form {
+    match form {
         Form::Text => cells().for_each(|(column, value)| put_text(out, value, &column.kind)),
         Form::Binary => {
             out.push(0);
@@ -212,7 +229,7 @@ pub fn row(packets: &mut Packets, columns: &[Column], row: &[Value], form: Form)
                 }
             }
         }
-    });
+    }
 }
 
 fn write_ok(

@@ -82,6 +82,8 @@ pub struct Usual {
     pub reads_bytes: bool,
     /// `sql_mode` has NO_UNSIGNED_SUBTRACTION.
     pub subtracts_signed: bool,
+    /// `default_storage_engine` is not InnoDB.
+    pub has_other_engine: bool,
 }
 
 impl Variables {
@@ -192,6 +194,11 @@ impl Variables {
         collation.filter(|name| *name != "utf8mb4_0900_ai_ci")
     }
 
+    /// `default_storage_engine`, unless that is InnoDB.
+    pub fn engine(&self) -> Option<&str> {
+        (self.usual.has_other_engine).then(|| self.system("default_storage_engine"))?
+    }
+
     /// A variable of the server, as text.
     pub fn system(&self, name: &str) -> Option<&str> {
         match self.place(name) {
@@ -231,8 +238,12 @@ impl Variables {
             }
             Rule::Free => Some(text.clone()),
             Rule::Only(words) => {
-                let is_known = words.split('|').any(|it| it.eq_ignore_ascii_case(&text));
-                is_known.then(|| text.clone())
+                let known = words.split('|').find(|it| it.eq_ignore_ascii_case(&text));
+                // A word that the description spells with capitals is shown so.
+                known.map(|it| match it.bytes().any(|it| it.is_ascii_uppercase()) {
+                    true => it.to_owned(),
+                    false => text.clone(),
+                })
             }
             Rule::Number => text.parse::<u64>().ok().map(|number| number.to_string()),
             Rule::Seconds => {
@@ -269,6 +280,7 @@ impl Variables {
             sends_bytes: text("character_set_client").eq_ignore_ascii_case("binary"),
             reads_bytes: text("character_set_results").eq_ignore_ascii_case("binary"),
             subtracts_signed: text("sql_mode").contains("NO_UNSIGNED_SUBTRACTION"),
+            has_other_engine: text("default_storage_engine") != "InnoDB",
             is_concurrent: text("tidegate_transactions").eq_ignore_ascii_case("concurrent"),
             lock_wait: Duration::from_secs(
                 text("innodb_lock_wait_timeout").parse().unwrap_or_default(),

@@ -14,17 +14,20 @@ from .calls import PLACES, Answer, Call, Difference, Row
 from .client import Client
 from .excuses import excuse
 from .families import FAMILIES, calls_of, rows_of
-from .judge import FAILURES, is_given, verdict
+from .judge import AS_MARIADB, FAILURES, LACKS_FORM, is_given, verdict
 from .recorded import record
 
 
 def compare(call: Call, place: str, row: Row, clients: list[Client]) -> Difference | None:
-    ours, mariadb = (client.answer(call, place) for client in clients[:2])
+    ours, mysql = clients[0].answer(call, place), clients[2].answer(call, place)
     released = clients[3] if ours.error and len(clients) > 3 else None
-    if not released and verdict(call, place, ours, [mariadb]) == "same":
+    is_mysqls = verdict(call, place, ours, [mysql]) == "same"
+    if is_mysqls and not released:
         return None
-    mysql = clients[2].answer(call, place)
+    mariadb = clients[1].answer(call, place)
     kind = verdict(call, place, ours, [mariadb, mysql])
+    if kind == "same" and not is_mysqls and mysql.error not in LACKS_FORM:
+        kind = AS_MARIADB
     has_value = not (mariadb.error and mysql.error)
     if released and has_value and is_given(call, released.answer(call, place), [mariadb, mysql]):
         kind = "regressed"
@@ -48,7 +51,7 @@ def run(options: argparse.Namespace) -> Counter[str]:
         for family, call in calls_of(seed, options.family, options.form):
             for place in PLACES:
                 found = compare(call, place, rows[0], clients)
-                reason = found and found.verdict != "regressed" and excuse(family, found)
+                reason = found and found.verdict not in ("regressed", AS_MARIADB) and excuse(family, found)
                 counts[f"excused: {reason}" if reason else found.verdict if found else "same"] += 1
                 if not found or reason:
                     continue
@@ -56,7 +59,7 @@ def run(options: argparse.Namespace) -> Counter[str]:
                     print(json.dumps({"seed": seed, **dataclasses.asdict(found)}), file=options.log, flush=True)
                 reported[call.form] += 1
                 is_failure = found.verdict in FAILURES
-                if is_failure or reported[call.form] <= options.reports:
+                if is_failure or (found.verdict != AS_MARIADB and reported[call.form] <= options.reports):
                     print("AssertionError: " * is_failure, end="")
                     print(f"{found.verdict} in {repeat(seed)}, {place}: {call.statement(place)} {found.row or ''}")
                     print(f"    here {shown(found.ours)}; MariaDB {shown(found.mariadb)}; MySQL {shown(found.mysql)}")
@@ -91,6 +94,7 @@ def main() -> int:
         excused = sum(number for kind, number in counts.items() if kind.startswith("excused"))
         cases = {"compared": counts["same"], "skipped": counts["refused"], "excused": excused}
         require_compared(cases, skipped_percent_max=5, excused_percent_max=5)
+        assert counts[AS_MARIADB] <= 0.08 * counts.total(), f"{counts[AS_MARIADB]} answers are only MariaDB's"
     return 0
 
 

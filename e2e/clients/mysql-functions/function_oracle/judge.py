@@ -6,6 +6,8 @@ from collections.abc import Sequence
 from .calls import Answer, Call
 
 FAILURES = ("stored", "answer", "warning", "error", "regressed")
+# MySQL has the form and answers otherwise.
+AS_MARIADB = "as MariaDB"
 # A syntax error, an unknown function, a wrong number of arguments: that server lacks the form, and has no say.
 LACKS_FORM = (1064, 1305, 1370, 1582, 1630)
 

@@ -98,6 +98,7 @@ CREATE TABLE c SELECT MAX(x) AS x, ROUND(1.5e0, 3) AS r, 123456789012345678.00 A
 => ok
 SELECT * FROM c
 => '5' | '1.500' | '123456789012345678.00'
+=! '5' | '1.5' | '123456789012345678.00'
 -- A long sum is checked in each step, and a decided term is not computed.
 SELECT n + 1 - n + 1 + 1 + 1 + 1 + 1 FROM t
 => error 1690

@@ -29,8 +29,10 @@ UPDATE t SET v = COALESCE(JSON_CONTAINS(s, NULL), JSON_EXTRACT(s, NULL), JSON_ME
 => 1 affected
 SELECT v FROM t
 => NULL
--- An extracted null or array is 0, also in a strict write.
+-- An extracted null or array is no number in a strict write.
 UPDATE t SET n = JSON_EXTRACT(j, '$.n') + 1, d = CAST(JSON_EXTRACT(j, '$.all') AS DECIMAL(4,2))
 => 1 affected
+=! error 3156
 SELECT n, d FROM t
 => '1' | '0.00'
+=! '3' | '1.10'

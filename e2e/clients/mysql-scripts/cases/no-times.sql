@@ -21,14 +21,17 @@ UPDATE t SET n = 1 WHERE at > 0 AND tm > '9:00' AND d >= 20240101
 => 1 affected
 UPDATE IGNORE t SET n = 2 WHERE at > 'x'
 => 1 affected
+=! error 1525
 INSERT INTO u SELECT id FROM t WHERE at > 'x'
 => error 1292
 INSERT INTO u SELECT id FROM t WHERE tm BETWEEN 'x' AND '11:00'
 => error 1292
 INSERT IGNORE INTO u SELECT id FROM t WHERE at > 'x'
 => 1 affected
+=! error 1525
 DELETE FROM t WHERE at = 'x'
 => 0 affected
+=! error 1292
 BEGIN
 => ok
 DELETE FROM t WHERE at > 'x'
@@ -54,15 +57,18 @@ BEGIN
 => ok
 DELETE FROM t WHERE at > ''
 => 1 affected
+=! error 1292
 ROLLBACK
 => ok
 SET sql_mode = ''
 => ok
 UPDATE t SET n = 3 WHERE at > 'x'
 => 1 affected
+=! error 1525
 DELETE FROM t WHERE at > 'x'
 => 1 affected
--- An empty text is the zero date, also in a strict DELETE.
+=! error 1525
+-- An empty text is no date either.
 SET sql_mode = DEFAULT
 => ok
 CREATE TABLE dated (id INT PRIMARY KEY, at DATETIME)
@@ -71,7 +77,12 @@ INSERT INTO dated VALUES (1, '2024-06-01 12:00:00'), (2, NULL), (3, '1970-01-01 
 => 3 affected
 DELETE FROM dated WHERE at < ''
 => 0 affected
+=! error 1292
 DELETE FROM dated WHERE at > ''
 => 2 affected
+=! error 1292
 SELECT id FROM dated
 => '2'
+=! '1'
+=! '2'
+=! '3'

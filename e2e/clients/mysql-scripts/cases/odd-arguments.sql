@@ -75,7 +75,7 @@ UPDATE t SET v = JSON_EXTRACT('1', '$**', NULL)
 =! error 3141
 UPDATE t SET v = JSON_EXTRACT(j, '$') >= y
 => error 1292
-=! error 3156
+=! 1 affected
 UPDATE t SET v = JSON_VALUE('9', '$' RETURNING DECIMAL(4,1))
 => error 1064
 =! 1 affected

@@ -147,7 +147,7 @@ UPDATE account SET id = 'a', n = 1
 UPDATE account SET id = 'b', n = 1
 => error 1451
 
--- MySQL discards the foreign keys of other storage engines. Here they act, with a warning.
+-- Other storage engines discard their foreign keys, here with a warning.
 CREATE TABLE mp (id INT PRIMARY KEY) ENGINE=MyISAM
 => ok
 [w] CREATE TABLE mc (p INT, FOREIGN KEY (p) REFERENCES mp (id)) ENGINE=MyISAM
@@ -169,4 +169,3 @@ REPLACE INTO mp VALUES (1)
 => 2 affected
 DELETE FROM mp
 => 1 affected
-=! error 1451

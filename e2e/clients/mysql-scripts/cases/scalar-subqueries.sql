@@ -59,10 +59,8 @@ UPDATE p SET n = (SELECT id FROM c WHERE c.p = p.id) WHERE name <> 'two'
 => 2 affected
 INSERT INTO p VALUES (2, '', 0) ON DUPLICATE KEY UPDATE n = (SELECT c.p FROM c WHERE c.id = p.id)
 => 2 affected
-=! error 1235
 UPDATE p SET n = 2 WHERE id = 2 AND n = 0
 => 0 affected
-=! 1 affected
 SELECT * FROM p ORDER BY id
 => '1' | 'one' | '1'
 => '2' | 'two' | '2'

@@ -8,6 +8,9 @@ SELECT g, ROUND(VARIANCE(n), 2), ROUND(VAR_POP(n), 2), ROUND(VAR_SAMP(n), 2), RO
 => '1' | '1.00' | '1.00' | '2.00' | '1.00' | '1.00' | '1.41'
 => '2' | '0.00' | '0.00' | NULL | '0.00' | '0.00' | NULL
 => '3' | NULL | NULL | NULL | NULL | NULL | NULL
+=! '1' | '1' | '1' | '2' | '1' | '1' | '1.41'
+=! '2' | '0' | '0' | NULL | '0' | '0' | NULL
+=! '3' | NULL | NULL | NULL | NULL | NULL | NULL
 SELECT ROUND(VARIANCE(d), 6), ROUND(STDDEV(d), 6), VARIANCE(s) FROM t
 => '2.513889' | '1.585525' | '0'
 SELECT VARIANCE(n), STDDEV(n), BIT_AND(n), BIT_OR(n), BIT_XOR(n), JSON_ARRAYAGG(n), JSON_OBJECTAGG(s, n) FROM t WHERE id > 9
@@ -33,6 +36,10 @@ SELECT id, BIT_OR(n) OVER (ORDER BY id), ROUND(VAR_POP(n) OVER (PARTITION BY g),
 => '2' | '6' | '1.00'
 => '3' | '7' | '0.00'
 => '4' | '7' | NULL
+=! '1' | '2' | '1'
+=! '2' | '6' | '1'
+=! '3' | '7' | '0'
+=! '4' | '7' | NULL
 
 SELECT id, SUM(n) OVER w, ROW_NUMBER() OVER (w ORDER BY id DESC) FROM t WINDOW w AS (PARTITION BY g) ORDER BY id
 => '1' | '6' | '2'

@@ -113,13 +113,18 @@ SELECT id, ROUND(MATCH(body) AGAINST('harbour boat'), 5) FROM texts ORDER BY id
 => '4' | '0.00000'
 => '5' | '0.00000'
 => '6' | '0.09062'
+=! '1' | '0.09062'
+=! '2' | '0.18124'
+=! '3' | '0.60552'
+=! '4' | '0'
+=! '5' | '0'
+=! '6' | '0.09062'
 SELECT id FROM texts x WHERE MATCH(body) AGAINST('+harbour wall' IN BOOLEAN MODE) > 0 ORDER BY MATCH(x.body) AGAINST('+harbour wall' IN BOOLEAN MODE) DESC, id
 => '2'
 => '1'
 => '6'
 SELECT MATCH(body) AGAINST('>harbour' IN BOOLEAN MODE) > 1 FROM texts WHERE id = 1
 => '1'
-=! error 1235
 
 -- Variables
 SET lc_messages = 'en_US', sql_select_limit = 2

@@ -55,6 +55,7 @@ UPDATE t SET n = d < '2024-06-01 later'
 => error 1292
 UPDATE t SET n = NULLIF(c, '')
 => error 1292
+=! 1 affected
 UPDATE t SET n = s BETWEEN d AND d
 => error 1292
 UPDATE t SET n = c = j

@@ -90,19 +90,23 @@ UPDATE t SET n = 1 WHERE a BETWEEN 'x' AND '2030-01-01'
 => error 1292
 UPDATE t SET n = 1 WHERE id = 9 AND a > 'x'
 => 0 affected
+=! error 1292
 UPDATE t SET n = n + 1 WHERE id = 1 AND ('all' = 'all' OR a < 'all')
 => 1 affected
+=! error 1292
 UPDATE t SET n = n + 1 WHERE m BETWEEN '2024-06-01' AND '2024-06-02' AND NOT (a > '2024-06-01')
 => 1 affected
 UPDATE t SET n = n + 1 WHERE ('' = '' OR a < '')
 => 3 affected
 DELETE FROM t WHERE id < 4 AND (a = '' OR a IS NULL)
 => 0 affected
+=! error 1292
 DELETE FROM t WHERE a < '2020-06'
 => 0 affected
 =! error 1292
 DELETE FROM t WHERE a < 1600000000
 => 0 affected
+=! error 1292
 DELETE FROM t WHERE a > 20250101
 => 0 affected
 DELETE FROM t WHERE m < '2024-02-29 23:59:59.5'

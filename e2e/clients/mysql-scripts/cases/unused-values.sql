@@ -114,11 +114,15 @@ INSERT INTO j VALUES (1, 1, '["1"]'), (2, 2, '["500"]'), (3, 3, '[2]'), (4, 4, '
 => 5 affected
 SELECT id FROM j WHERE JSON_EXTRACT(j, '$[0]') > 100
 => '2'
+=! '1'
+=! '2'
 SELECT a.id, b.id FROM j a JOIN j b ON b.id = JSON_EXTRACT(a.j, '$[0]') ORDER BY 1
 => '3' | '2'
 SELECT a.id, b.id FROM j a JOIN j b ON b.u = JSON_EXTRACT(a.j, '$[0]') ORDER BY 1
 => '3' | '2'
 DELETE FROM j WHERE JSON_EXTRACT(j, '$[0]') BETWEEN 100 AND 1000
 => 1 affected
+=! error 3156
 DELETE FROM j WHERE u < JSON_EXTRACT(j, '$[0]')
 => 0 affected
+=! 2 affected

@@ -184,7 +184,7 @@ fn as_number(args: &[Value]) -> Outcome {
     let is_zero = number(&digits.as_str().into()) == Some(0.0);
     let is_unequal = match (how, &json) {
         (_, Json::Number(_)) => false,
-        (Some(3), Json::Text(_) | Json::Array(_) | Json::Object(_)) if !is_valid => true,
+        (Some(3), _) => true,
         _ => how >= Some(3) && !is_zero,
     };
     if is_unequal {
@@ -256,7 +256,8 @@ fn returned(found: &Json, kind: &str, rule: &Value) -> Outcome {
         (_, Json::Null) => return Ok(Value::Null),
         ("integer" | "number", _) => found.digits(kind == "integer"),
         ("time", Json::Text(text)) if wants_clock() => (text.clone(), text.contains(':')),
-        ("text" | "time", Json::Text(text)) => (text.clone(), true),
+        ("text" | "scalar" | "time", Json::Text(text)) => (text.clone(), true),
+        ("scalar", Json::Array(_) | Json::Object(_)) => (String::new(), false),
         _ => (found.to_string(), kind != "time"),
     };
     if !is_valid {

@@ -66,7 +66,9 @@ impl Writer<'_> {
             return Err(MysqlError::of(errors::CANT_REMOVE_ALL_FIELDS, message));
         }
         new.settle()?;
-        super::create::warn_of_differences(&new, Some(&old));
+        new.discard_foreign_keys(Some(&old));
+        self.check_engine(&old, &new)?;
+        super::create::warn_of_charsets(&new, Some(&old));
         check_names(&new)?;
         self.check_generated(&new, Some(&old))?;
         self.check_keys_stay(&new)?;
@@ -102,6 +104,18 @@ impl Writer<'_> {
         } else {
             steps
         }))
+    }
+
+    /// Refuses a storage engine without foreign keys for a table that has or is referenced by one.
+    fn check_engine(&self, old: &Table, new: &Table) -> Result<(), MysqlError> {
+        let mut references = self.context.definitions.references_to(&old.name);
+        let is_linked =
+            !new.foreign_keys.is_empty() || references.any(|(child, _)| child.name != old.name);
+        if is_linked && old.has_foreign_keys_in_mysql() && !new.has_foreign_keys_in_mysql() {
+            let message = "Cannot change table's storage engine because the table participates in a foreign key constraint.";
+            return Err(MysqlError::of(errors::FK_CANNOT_CHANGE_ENGINE, message));
+        }
+        Ok(())
     }
 
     /// The clauses `at_once`, as MySQL means them, or else one after the other.
@@ -317,7 +331,11 @@ impl Writer<'_> {
                     .foreign_keys
                     .retain(|key| !names::same(&key.name, &name.value));
                 if change.new.foreign_keys.len() == before {
-                    return Err(unknown_key(&name.value));
+                    // A program may drop the key that this storage engine has discarded.
+                    return match change.new.has_foreign_keys_in_mysql() {
+                        true => Err(unknown_key(&name.value)),
+                        false => Ok(()),
+                    };
                 }
                 change.dropped_references.push(name.value.clone());
                 change.rebuild = true;

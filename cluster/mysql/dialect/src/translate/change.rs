@@ -1,4 +1,4 @@
-//! UPDATE, of one table or of one among several joined ones.
+//! UPDATE of one table, alone or among joined ones.
 
 use sqlparser::ast::{
     Assignment, AssignmentTarget, Expr, Ident, OrderByExpr, Statement, TableFactor, TableWithJoins,
@@ -10,6 +10,7 @@ use tidegate_mysql_query::any_expression;
 use tidegate_mysql_query::order::Sorted;
 use tidegate_mysql_query::scope::{Scope, id_of, row_id};
 use tidegate_mysql_query::sql::{Joined, Sql, Trait, compose};
+use tidegate_mysql_query::ties::mentions;
 use tidegate_mysql_query::typed::{Bond, Typed};
 use tidegate_mysql_query::variables::uses;
 use tidegate_mysql_schema::column_type::Class;
@@ -24,6 +25,9 @@ use super::by_row::names_one_row;
 use super::insert::target;
 use super::upsert::{Assignments, Set};
 use super::{Scoped, Within, Writer};
+
+/// The alias of a table that an UPDATE changes, and the assignments to its columns.
+pub(super) type Target = (String, Vec<Assignment>);
 
 impl Writer<'_> {
     pub(super) fn plan_update(&mut self, update: &Update) -> Result<Plan, MysqlError> {
@@ -85,9 +89,13 @@ impl Writer<'_> {
             let condition = this.filter(Within::Where, update.selection.as_ref())?;
             let condition = match (condition, update.limit.as_ref()) {
                 (condition, None) => condition.map(|condition| condition.within(Bond::And)),
-                (condition, Some(limit)) => {
-                    Some(this.limited(table, alias, condition, &update.order_by, limit)?)
-                }
+                (condition, Some(limit)) => Some(this.limited(
+                    table,
+                    alias,
+                    (condition, update.selection.as_ref()),
+                    &update.order_by,
+                    limit,
+                )?),
             };
             let mut order = this.order_of_rows(&update.order_by)?;
             for column in scan_order(table, update) {
@@ -300,11 +308,12 @@ impl Writer<'_> {
         &mut self,
         table: &Table,
         alias: &str,
-        condition: Option<Typed>,
+        (condition, written): (Option<Typed>, Option<&Expr>),
         order: &[OrderByExpr],
         limit: &Expr,
     ) -> Result<Sql, MysqlError> {
         let terms = self.order_of_rows(order)?;
+        let terms = self.with_ties(terms, written, true);
         let id = row_id(table);
         let quoted = names::quote(alias);
         let mut sql = compose(
@@ -349,27 +358,20 @@ impl Writer<'_> {
             update.selection.as_ref(),
         )?;
         let condition = self.filter(Within::Where, update.selection.as_ref())?;
-        let alias = self.updated_alias(&update.assignments)?;
-        let sources = self
-            .scopes
-            .last()
-            .map(|scope| scope.sources.clone())
-            .unwrap_or_default();
-        let own = sources
-            .iter()
-            .find(|source| names::same(&source.alias, &alias));
-        let table = own.and_then(|source| self.context.definitions.table(&source.table));
-        let table = table
-            .ok_or_else(|| MysqlError::unsupported("UPDATE of a subquery"))?
-            .clone();
-        let sets = self.sets(&table, &alias, &update.assignments)?;
-        self.update_from_rows(
-            &table,
-            &alias,
-            sets,
-            &from,
-            condition.map(|condition| condition.sql),
-        )
+        let condition = condition.map(|condition| condition.sql);
+        let targets = self.targets(&update.assignments)?;
+        let [(alias, assignments)] = &targets[..] else {
+            return self.update_several(&targets, &from, condition.as_ref());
+        };
+        let table = self.updated(alias)?;
+        let sets = self.sets(&table, alias, assignments)?;
+        self.update_from_rows(&table, alias, sets, &from, condition)
+    }
+
+    /// Returns the table that goes by this alias in the innermost scope.
+    pub(super) fn updated(&self, alias: &str) -> Result<Table, MysqlError> {
+        self.table_behind(alias)
+            .ok_or_else(|| MysqlError::unsupported("UPDATE of a subquery"))
     }
 
     /// Computes the new values of all rows before it changes one.
@@ -381,7 +383,19 @@ impl Writer<'_> {
         from: &Sql,
         condition: Option<Sql>,
     ) -> Result<Plan, MysqlError> {
-        self.guard_sets(table, alias, &mut sets);
+        let rows = self.new_values((table, alias), &mut sets, from, condition.as_ref());
+        self.update_to(table, &sets, &rows)
+    }
+
+    /// Returns the query for the `id` and the new values `v0`, `v1`, … of each row, and has `sets` read them.
+    pub(super) fn new_values(
+        &self,
+        (table, alias): (&Table, &str),
+        sets: &mut [Set],
+        from: &Sql,
+        condition: Option<&Sql>,
+    ) -> Sql {
+        self.guard_sets(table, alias, sets);
         let id = row_id(table);
         let mut items = vec![compose("{}.{id} AS \"id\"", &[&names::quote(alias), &id])];
         for (at, value) in sets
@@ -397,18 +411,27 @@ impl Writer<'_> {
             sql += compose(" WHERE {condition}", &[&condition]);
         }
         // A row that is joined several times is changed once.
-        sql += " GROUP BY 1";
-        let name = names::quote(&table.name);
-        let sets = self.assignments(table, &table.name, &sets)?;
-        let from = compose(" FROM ({sql}) AS \"mysql_new\"", &[&sql]);
+        sql + " GROUP BY 1"
+    }
+
+    /// Gives the rows of a table the [new values](Self::new_values) of this query.
+    pub(super) fn update_to(
+        &mut self,
+        table: &Table,
+        sets: &[Set],
+        rows: &Sql,
+    ) -> Result<Plan, MysqlError> {
+        let (name, id) = (names::quote(&table.name), row_id(table));
+        let sets = self.assignments(table, &table.name, sets)?;
+        let from = compose(" FROM ({}) AS \"mysql_new\"", &[rows]);
         let condition = compose("{name}.{id} = \"mysql_new\".\"id\"", &[&name, &id]);
         let ids = compose("{name}.{id}, \"mysql_new\".\"id\"", &[&name, &id]);
         Ok(self.plan_sets((&name, &ids), sets, &from, Some(condition)))
     }
 
-    /// The one table that SET names.
-    pub(super) fn updated_alias(&self, assignments: &[Assignment]) -> Result<String, MysqlError> {
-        let mut found: Option<String> = None;
+    /// Returns the aliases of the tables that SET names, each with its assignments.
+    pub(super) fn targets(&self, assignments: &[Assignment]) -> Result<Vec<Target>, MysqlError> {
+        let mut found: Vec<Target> = Vec::new();
         for assignment in assignments {
             let AssignmentTarget::ColumnName(name) = &assignment.target else {
                 return Err(MysqlError::unsupported("SET of several columns"));
@@ -430,15 +453,37 @@ impl Writer<'_> {
                     typed.origin.map(|origin| origin.alias).unwrap_or_default()
                 }
             };
-            match &found {
-                Some(known) if !names::same(known, &alias) => {
-                    return Err(MysqlError::unsupported("UPDATE of several tables at once"));
-                }
-                _ => found = Some(alias),
+            match found.iter_mut().find(|it| names::same(&it.0, &alias)) {
+                Some((_, all)) => all.push(assignment.clone()),
+                None => found.push((alias, vec![assignment.clone()])),
             }
         }
-        found.ok_or_else(|| MysqlError::unsupported("this UPDATE"))
+        // MySQL assigns from left to right only in the table that its plan reads first.
+        let first = self.scopes.last().and_then(|scope| scope.sources.first());
+        let is_first = matches!((&found[..], first), ([(alias, _)], Some(first)) if names::same(alias, &first.alias));
+        if !is_first && found.iter().any(reads_earlier_target) {
+            return Err(MysqlError::unsupported(
+                "a value that reads a column which an earlier assignment of a joined table sets (set that column last, or repeat its value)",
+            ));
+        }
+        Ok(found)
     }
+}
+
+fn reads_earlier_target((alias, assignments): &Target) -> bool {
+    let mut earlier: Vec<String> = Vec::new();
+    assignments.iter().any(|set| {
+        let is_earlier = |name: &Ident| earlier.iter().any(|it| names::same(it, &name.value));
+        let reads = any_expression(&set.value, &|part, queries| match part {
+            Expr::Identifier(name) => queries == 0 && is_earlier(name),
+            Expr::CompoundIdentifier(parts) => {
+                matches!(&parts[..], [.., table, name] if names::same(&table.value, alias) && is_earlier(name))
+            }
+            _ => false,
+        });
+        earlier.extend(target(set));
+        reads
+    })
 }
 
 /// Returns the columns by which InnoDB takes the rows of an UPDATE that sets a unique column and names no order: those
@@ -449,21 +494,12 @@ fn scan_order(table: &Table, update: &Update) -> Vec<String> {
         targets.any(|name| key.parts.iter().any(|part| names::same(&part.0, &name)))
     };
     let is_searched = |key: &&Key| {
-        let is_first = |name: &Ident| names::same(&name.value, &key.parts[0].0);
-        let names_it = |part: &Expr, _: usize| match part {
-            Expr::Identifier(name) => is_first(name),
-            Expr::CompoundIdentifier(parts) => parts.last().is_some_and(is_first),
-            _ => false,
-        };
         key.is_index()
             && key
                 .parts
                 .iter()
                 .all(|part| table.expression_of(&part.0).is_none())
-            && update
-                .selection
-                .as_ref()
-                .is_some_and(|it| any_expression(it, &names_it))
+            && mentions(update.selection.as_ref(), &key.parts[0].0)
     };
     let mut unique =
         (table.keys.iter()).filter(|key| matches!(key.kind, KeyKind::Primary | KeyKind::Unique));

@@ -2,12 +2,12 @@
 
 use sqlparser::ast::{CreateTable, CreateTableLikeKind, Ident, ObjectName};
 use tidegate_mysql_functions::{errors, warnings};
-use tidegate_mysql_schema::definition::{Table, session_zone};
+use tidegate_mysql_schema::definition::{ColumnDefinition, Table, session_zone};
 use tidegate_mysql_schema::definitions::{TABLE, stored_text};
 use tidegate_mysql_schema::engine_text::{
     column_sql, columns_of, drop_index, drop_indexes, index_sql, index_steps, next_id_steps,
 };
-use tidegate_mysql_schema::keys::{ForeignKey, Key, KeyKind, KeyOrigin};
+use tidegate_mysql_schema::keys::{Key, KeyKind, KeyOrigin};
 use tidegate_mysql_schema::mark::is_temporary;
 use tidegate_mysql_schema::types::{Context, MysqlError, Parameter, Place, Plan, Step, Temporary};
 use tidegate_sql::names;
@@ -129,7 +129,7 @@ impl Writer<'_> {
             }
             None => Table {
                 name,
-                ..Table::read_with(create, self.context.definitions.charset(), Vec::new())?
+                ..self.declared_table(create, Vec::new())?
             },
         };
         if table.columns.is_empty() {
@@ -147,7 +147,8 @@ impl Writer<'_> {
         self.type_hidden(&mut table)?;
         self.check_generated(&table, None)?;
         table.take_superseded_keys();
-        warn_of_differences(&table, None);
+        table.discard_foreign_keys(None);
+        warn_of_charsets(&table, None);
         self.context.definitions.name_indexes(&mut table);
         if create.temporary {
             // They are called after the name that the session will choose.
@@ -160,6 +161,20 @@ impl Writer<'_> {
             true => Plan::Temporary(Temporary::Create(Box::new(table))),
             false => Plan::Run(create_steps(&table)?),
         })
+    }
+
+    /// Reads a client's table, with the columns that its query selects. Its storage engine defaults to the session's.
+    pub(super) fn declared_table(
+        &self,
+        create: &CreateTable,
+        selected: Vec<ColumnDefinition>,
+    ) -> Result<Table, MysqlError> {
+        let engine = self.variable("default_storage_engine").unwrap_or("InnoDB");
+        Table::read_with(
+            create,
+            (self.context.definitions.charset(), engine),
+            selected,
+        )
     }
 
     /// Writes the table's definition, and the table for definitions where there is none.
@@ -453,29 +468,8 @@ pub(super) fn table_sql(table: &Table, name: &str) -> Result<String, MysqlError>
     ))
 }
 
-/// Warns of what a new or changed table does otherwise than it would in MySQL.
-pub(super) fn warn_of_differences(new: &Table, old: Option<&Table>) {
-    warn_of_charsets(new, old);
-    let is_known = |key: &ForeignKey| {
-        old.is_some_and(|old| {
-            !old.has_foreign_keys_in_mysql()
-                && old.foreign_keys.iter().any(|it| it.name == key.name)
-        })
-    };
-    for key in &new.foreign_keys {
-        if !new.has_foreign_keys_in_mysql() && !is_known(key) {
-            warnings::warn_only(errors::UNKNOWN_ERROR, || {
-                format!(
-                    "MySQL discards the foreign key '{}' of the {} table '{}'. Here it is enforced, and its actions apply",
-                    key.name, new.engine, new.name
-                )
-            });
-        }
-    }
-}
-
 /// Says once that the character set of new columns does not limit their values.
-fn warn_of_charsets(new: &Table, old: Option<&Table>) {
+pub(super) fn warn_of_charsets(new: &Table, old: Option<&Table>) {
     let first = new.visible().find_map(|column| {
         let before = old.and_then(|old| old.narrow_charset(old.find(&column.name)?));
         new.narrow_charset(column)

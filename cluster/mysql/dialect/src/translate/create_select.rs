@@ -3,7 +3,7 @@
 use sqlparser::ast::{CreateTable, Query};
 use tidegate_mysql_query::scope::Naming;
 use tidegate_mysql_query::sql::compose;
-use tidegate_mysql_schema::definition::{Table, session_zone};
+use tidegate_mysql_schema::definition::session_zone;
 use tidegate_mysql_schema::types::{MysqlError, Plan, Step};
 use tidegate_sql::names;
 
@@ -20,7 +20,7 @@ impl Writer<'_> {
         let (_, outputs) = self.naming(Naming::Stored, |this| this.query(query, true))?;
         let selected = self.columns_of_result(&outputs);
         let wanted = Vec::from_iter(selected.iter().map(|column| column.name.clone()));
-        let mut table = Table::read_with(create, self.context.definitions.charset(), selected)?;
+        let mut table = self.declared_table(create, selected)?;
         check_names(&table)?;
         super::upgrade::set_forms(&mut table, self.context.definitions);
         for column in &mut table.columns {
@@ -36,7 +36,8 @@ impl Writer<'_> {
         }
         self.type_hidden(&mut table)?;
         self.check_generated(&table, None)?;
-        super::create::warn_of_differences(&table, None);
+        table.discard_foreign_keys(None);
+        super::create::warn_of_charsets(&table, None);
         self.context.definitions.name_indexes(&mut table);
         let columns = Vec::from_iter(wanted.iter().filter_map(|name| table.find(name).cloned()));
         self.store_into(&table);

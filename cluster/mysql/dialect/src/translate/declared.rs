@@ -3,7 +3,6 @@
 use std::mem::swap;
 
 use sqlparser::ast::Query;
-use tidegate_mysql_query::moments::TimeChecks;
 use tidegate_mysql_query::sql::Sql;
 use tidegate_mysql_query::typed::Typed;
 use tidegate_mysql_query::{Input, Scoped, Site, Translator};
@@ -24,7 +23,6 @@ pub(super) fn plan_query(
         true => Site {
             refuses_zero: context.modes.division_errors,
             refuses_words: true,
-            time_checks: TimeChecks::All,
             ..Site::READ
         },
         false => Site::READ,

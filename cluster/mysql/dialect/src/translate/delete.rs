@@ -75,7 +75,13 @@ impl Writer<'_> {
             match delete.limit.as_ref() {
                 None => Ok(condition.map(|condition| condition.sql)),
                 Some(limit) => this
-                    .limited(table, alias, condition, &delete.order_by, limit)
+                    .limited(
+                        table,
+                        alias,
+                        (condition, delete.selection.as_ref()),
+                        &delete.order_by,
+                        limit,
+                    )
                     .map(|it| Some(it.marked(Trait::Query))),
             }
         })?;

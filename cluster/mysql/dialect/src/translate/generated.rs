@@ -2,7 +2,6 @@
 
 use sqlparser::ast::{Expr, Value as Literal};
 use tidegate_mysql_functions::errors;
-use tidegate_mysql_query::moments::TimeChecks;
 use tidegate_mysql_query::scope::Scope;
 use tidegate_mysql_query::sql::{Joined, Sql, Trait, compose};
 use tidegate_mysql_query::typed::Shape;
@@ -195,7 +194,6 @@ impl Writer<'_> {
             clause: Within::GeneratedColumn,
             is_write: true,
             refuses_zero: strict && self.context.modes.division_errors,
-            time_checks: TimeChecks::None,
             ..self.site()
         };
         let typed = self.seeing_only(vec![scope], |this| {

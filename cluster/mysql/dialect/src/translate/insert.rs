@@ -394,7 +394,8 @@ impl Writer<'_> {
             forgives_null: !strict,
         };
         let more = self.left_out(table, columns, strict)?;
-        let (sql, outputs, has_digits) = self.query_with_digits(source)?;
+        let assigns_ids = table.auto_increment().is_some();
+        let (sql, outputs, has_digits) = self.query_with_digits(source, assigns_ids)?;
         if outputs.len() != columns.len() {
             let message = "Column count doesn't match value count at row 1";
             return Err(MysqlError::of(errors::WRONG_VALUE_COUNT_ON_ROW, message));

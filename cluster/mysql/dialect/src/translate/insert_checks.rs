@@ -11,7 +11,7 @@ use tidegate_sql::{forms, names};
 
 use super::Writer;
 use super::references::{equal_in, forbid_unseen};
-use super::restricting::Verdict;
+use super::restricting::{Asked, Verdict};
 
 /// The names of the new rows and of another table in these queries.
 const NEW: &str = "\"mysql_new\"";
@@ -171,7 +171,7 @@ impl Writer<'_> {
     pub(super) fn guard_replaced(&mut self, table: &Table, rows: Rows) -> Result<Rows, MysqlError> {
         let old = OTHER.trim_matches('"');
         let protected = self
-            .restrictions((table, old), None, true, Verdict::Final)
+            .restrictions((table, old), None, Asked::Own, Verdict::Final)
             .into_iter();
         let protected = protected.map(|test| compose("NOT {}", &[&test]));
         let misses = Vec::from_iter(protected.chain(self.misses_child(table, old)));

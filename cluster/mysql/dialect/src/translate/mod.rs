@@ -22,6 +22,7 @@ mod rebuild;
 mod references;
 mod rename;
 mod restricting;
+mod several;
 mod stored;
 mod upsert;
 mod variables_in_writes;
@@ -29,8 +30,7 @@ mod views;
 mod writer;
 mod written_keys;
 
-use sqlparser::ast::{SetExpr, Statement};
-use tidegate_mysql_query::moments::TimeChecks;
+use sqlparser::ast::Statement;
 use tidegate_mysql_query::{Fitter, Input, Scoped, Site, Variant, Within};
 use tidegate_mysql_schema::ddl::Ddl;
 use tidegate_mysql_schema::declared::is_call_in_write;
@@ -131,15 +131,8 @@ fn site_of_write(statement: &Statement, modes: Modes) -> Site {
         };
     Site {
         is_write: true,
-        copies_rows: matches!(statement, Statement::Insert(insert)
-            if insert.source.as_ref().is_some_and(|it| !matches!(*it.body, SetExpr::Values(_)))),
         refuses_zero: is_strict && modes.division_errors,
         refuses_words: is_strict,
-        time_checks: match statement {
-            _ if !is_strict => TimeChecks::None,
-            Statement::Delete(_) => TimeChecks::Ranges,
-            _ => TimeChecks::All,
-        },
         ..Site::READ
     }
 }
@@ -172,6 +165,7 @@ fn define_with(
     let site = Site {
         is_write,
         refuses_zero: has_rows && context.modes.strict && context.modes.division_errors,
+        refuses_words: has_rows && context.modes.strict,
         ..Site::READ
     };
     let mut writer = Writer::new(context, input, site);

@@ -155,7 +155,11 @@ impl Writer<'_> {
             let field = source.fields.iter().find(|field| field.name == *name)?;
             Some((source.typed(field), *is_descending))
         });
-        let (order, _) = self.order_clause(&Vec::from_iter(sorted));
+        let mut sorted = Vec::from_iter(sorted);
+        if new.auto_increment().is_some() && old.auto_increment().is_none() {
+            sorted.extend(self.order_of_storage(&source));
+        }
+        let (order, _) = self.order_clause(&sorted);
         self.count_rows(&mut values);
         let rows = Rows {
             names: targets,

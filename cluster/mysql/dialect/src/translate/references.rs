@@ -15,7 +15,7 @@ use tidegate_mysql_schema::keys::ForeignKey;
 use tidegate_mysql_schema::types::MysqlError;
 use tidegate_sql::{forms, names};
 
-use super::restricting::Verdict;
+use super::restricting::{Asked, Verdict};
 use super::upsert::Set;
 use super::{Variant, Writer};
 
@@ -137,26 +137,6 @@ impl<'t> Link<'t> {
         });
         any_row(self.child, alias, &(Sql::from_iter(equal) + test))
     }
-
-    /// Gives 1, or fails if the condition is true: as MySQL does, unless that would apply an action.
-    pub fn forbid(&self, condition: &Sql, action: Option<&str>, what: &str) -> Sql {
-        let (child, key) = (&self.child.name, &self.key.name);
-        let error = match action {
-            Some("CASCADE" | "SET NULL") => MysqlError::unsupported(&format!(
-                "the action of the foreign key {key} of {child} {what}"
-            )),
-            _ => MysqlError::of(
-                errors::ROW_IS_REFERENCED,
-                format!(
-                    "Cannot delete or update a parent row: a foreign key constraint fails (`{child}`, CONSTRAINT `{key}`)"
-                ),
-            ),
-        };
-        compose(
-            "mysql_forbid({}, {})",
-            &[condition, &names::literal(&error.text())],
-        )
-    }
 }
 
 const UNSEEN: &str = "on a row that is spelled otherwise than its parent (CHECK TABLE names it)";
@@ -164,7 +144,12 @@ const ONLY_CASE: &str = "when only the case or the trailing spaces of the key ch
 
 /// Gives 1, or fails if a write would reach a parent with an unseen child.
 pub(super) fn forbid_unseen(condition: &Sql) -> Sql {
-    let error = MysqlError::unsupported(&format!("the action of a foreign key {UNSEEN}"));
+    let what = format!("the action of a foreign key {UNSEEN}");
+    fail_if(condition, &MysqlError::unsupported(&what))
+}
+
+/// Gives 1, or fails with this error if the condition is true.
+pub(super) fn fail_if(condition: &Sql, error: &MysqlError) -> Sql {
     compose(
         "mysql_forbid({}, {})",
         &[condition, &names::literal(&error.text())],
@@ -178,8 +163,8 @@ fn stop_at(table: &Table, alias: &str) -> Sql {
 
 /// Gives 1, or has the statement planned again as [`Variant::Exact`] if the condition is true.
 pub(super) fn stop_if(condition: &Sql) -> Sql {
-    let error = names::literal(&errors::NOT_SUPPORTED_YET.text(UNEXPECTED));
-    compose("mysql_forbid({}, {})", &[condition, &error])
+    let error = MysqlError::of(errors::NOT_SUPPORTED_YET, UNEXPECTED);
+    fail_if(condition, &error)
 }
 
 fn selects_in(test: &Sql) -> usize {
@@ -194,6 +179,24 @@ pub(super) fn any_row(table: &Table, alias: &str, condition: &Sql) -> Sql {
 }
 
 impl Writer<'_> {
+    /// Gives 1, or fails if the condition is true: as MySQL does, unless that would apply an action.
+    pub(super) fn forbid(
+        &self,
+        link: &Link<'_>,
+        condition: &Sql,
+        action: Option<&str>,
+        what: &str,
+    ) -> Sql {
+        let (child, key) = (&link.child.name, &link.key.name);
+        let error = match action {
+            Some("CASCADE" | "SET NULL") => MysqlError::unsupported(&format!(
+                "the action of the foreign key {key} of {child} {what}"
+            )),
+            _ => link.key.protects_parent(self.context.database, child),
+        };
+        fail_if(condition, &error)
+    }
+
     /// The foreign keys that mind this fate of a parent.
     pub(super) fn links_to<'t>(&'t self, parent: &'t Table, fate: Fate<'_>) -> Vec<Link<'t>> {
         if !self.context.foreign_key_checks || self.site().is_in_schema {
@@ -301,7 +304,7 @@ impl Writer<'_> {
                 tests.push(
                     match fate.is_none() && link.child.name == link.parent.name {
                         true => forbid_unseen(&unseen),
-                        false => link.forbid(&unseen, link.action(fate), UNSEEN),
+                        false => self.forbid(link, &unseen, link.action(fate), UNSEEN),
                     },
                 );
             }
@@ -319,7 +322,7 @@ impl Writer<'_> {
     ) -> Option<Sql> {
         let mut links = self.links_to(table, None);
         links.retain(|link| condition.is_some() || link.child.name != table.name);
-        let mut tests = self.restrictions((table, alias), None, false, verdict);
+        let mut tests = self.restrictions((table, alias), None, Asked::Reached, verdict);
         tests.extend(self.guards(&links, alias, None));
         if tests.is_empty() {
             return condition;
@@ -352,7 +355,7 @@ impl Writer<'_> {
                 Some(std::slice::from_ref(&column.name)),
             );
             let (links, is_random) = (self.links_to(table, fate), new.has(Trait::Random));
-            let mut tests = self.restrictions((table, alias), fate, true, Verdict::Final);
+            let mut tests = self.restrictions((table, alias), fate, Asked::Own, Verdict::Final);
             tests.extend(self.guards(&links, alias, fate));
             for link in links
                 .iter()
@@ -360,7 +363,7 @@ impl Writer<'_> {
             {
                 let keeps_key =
                     compose("{} = {} AND {}", &[&old, new, &link.exists(0, alias, true)]);
-                tests.push(link.forbid(&keeps_key, link.key.on_update, ONLY_CASE));
+                tests.push(self.forbid(link, &keeps_key, link.key.on_update, ONLY_CASE));
             }
             if tests.is_empty() {
                 continue;

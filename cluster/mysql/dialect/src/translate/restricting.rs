@@ -3,24 +3,41 @@
 //! By then another row may have taken the parent's key, or a cascade may have removed the child. So a write asks for the
 //! children of each parent that it changes, wherever the engine's check could miss them. It leaves out the children
 //! that InnoDB has removed by an earlier action.
+//!
+//! The same questions find the children of a key that MySQL would have discarded, whose action must not run.
 
 use tidegate_mysql_query::sql::{Joined, Sql, compose};
+use tidegate_mysql_schema::column_type::quote_name;
 use tidegate_mysql_schema::definition::Table;
+use tidegate_mysql_schema::types::MysqlError;
 use tidegate_sql::names;
 
-use super::Writer;
-use super::references::{CASCADES_MAX, DEPTH_MAX, Fate, Link, any_row, stop_if};
+use super::references::{CASCADES_MAX, DEPTH_MAX, Fate, Link, any_row, fail_if, stop_if};
+use super::{Variant, Writer};
 
 /// The alias of a child that may protect its parent.
 const PROTECTING: &str = "mysql_protecting";
 /// A key whose children earlier actions reach in more ways than this is left to the engine.
 const WAYS_MAX: usize = 16;
+/// A plan asks for the children of so many keys only to name the one that an error is about.
+const NAMED_MAX: usize = 50;
 
 /// A table whose rows an action deletes or changes.
 type Hit<'t> = (&'t Table, Fate<'t>);
 
 /// A key, and the condition that it has a protected child.
 type Protection<'t> = (Link<'t>, Sql);
+
+/// The keys without an action for whose children a write asks.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Asked {
+    /// It asks for the children that an action of the statement can remove.
+    Reached,
+    /// It also asks for the row's own, because it can give the row's key to another row.
+    Own,
+    /// It asks for all, because the engine's error names no key.
+    All,
+}
 
 /// What a test does at a protected child.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -46,6 +63,7 @@ struct Walk<'t> {
     /// What all actions do. No other child can go, so the engine finds it.
     all: Vec<Hit<'t>>,
     followed: usize,
+    asks_all: bool,
 }
 
 impl Link<'_> {
@@ -54,6 +72,20 @@ impl Link<'_> {
             && self.child.name != self.parent.name
             && self.child.has_foreign_keys_in_mysql()
             && self.parent.has_foreign_keys_in_mysql()
+    }
+
+    /// Returns true for the action of a key that MySQL would have discarded.
+    fn acts_unlike_mysql(&self, fate: Fate<'_>) -> bool {
+        self.passed_on(fate).is_some() && !self.child.has_foreign_keys_in_mysql()
+    }
+
+    fn refusal_of_action(&self) -> MysqlError {
+        let [table, key] = [&self.child.name, &self.key.name].map(|it| quote_name(it));
+        MysqlError::unsupported(&format!(
+            "the action of a foreign key that MySQL discards in a {} table (run ALTER TABLE {table} DROP FOREIGN KEY \
+             {key} to keep the children, or ALTER TABLE {table} ENGINE = InnoDB to have the action)",
+            self.child.engine
+        ))
     }
 
     /// Returns true if one of these actions can take a child from its parent.
@@ -66,28 +98,48 @@ impl Link<'_> {
 }
 
 impl Writer<'_> {
-    /// Returns tests that give 1, or fail at a row with a child that InnoDB protects from this fate. `is_replaced` says
-    /// that the statement can give the row's key to another row.
+    /// Returns tests that give 1, or fail at a row with a child that MySQL protects from this fate.
     pub(super) fn restrictions<'t>(
         &'t self,
-        (table, alias): (&'t Table, &str),
+        row: (&'t Table, &str),
         fate: Fate<'t>,
-        is_replaced: bool,
+        asked: Asked,
         verdict: Verdict,
     ) -> Vec<Sql> {
-        let links = self.links_to(table, fate);
-        let mut walk = Walk {
-            begun: Vec::new(),
-            all: self.hits_of(&links, fate),
-            followed: 0,
-        };
+        let all = (self.statement.variant == Variant::Exact)
+            .then(|| self.protections_of(row, fate, Asked::All))
+            .filter(|all| all.len() <= NAMED_MAX);
         // The engine runs a subquery even in a branch of CASE that it does not take, so no subquery may fail.
         let test = |(link, protects): Protection<'_>| match verdict {
-            Verdict::Final => link.forbid(&protects, None, ""),
+            _ if !link.child.has_foreign_keys_in_mysql() => {
+                fail_if(&protects, &link.refusal_of_action())
+            }
+            Verdict::Final => self.forbid(&link, &protects, None, ""),
             Verdict::Tentative => stop_if(&protects),
         };
-        let found = self.protections((table, alias), fate, (0, is_replaced), &mut walk);
+        let found = all.unwrap_or_else(|| self.protections_of(row, fate, asked));
         found.into_iter().map(test).collect()
+    }
+
+    /// Returns true if the cascades of one deleted row can remove a child that protects another.
+    pub(super) fn may_free_protected(&self, table: &Table) -> bool {
+        let found = self.protections_of((table, &table.name), None, Asked::Reached);
+        (found.iter()).any(|(link, _)| link.child.has_foreign_keys_in_mysql())
+    }
+
+    fn protections_of<'t>(
+        &'t self,
+        row: (&'t Table, &str),
+        fate: Fate<'t>,
+        asked: Asked,
+    ) -> Vec<Protection<'t>> {
+        let mut walk = Walk {
+            begun: Vec::new(),
+            all: self.hits_of(&self.links_to(row.0, fate), fate),
+            followed: 0,
+            asks_all: asked == Asked::All,
+        };
+        self.protections(row, fate, (0, asked == Asked::Own), &mut walk)
     }
 
     /// Returns what the actions of these keys do, to the end of their cascades.
@@ -126,9 +178,13 @@ impl Writer<'_> {
         let (outer, mut found) = (walk.begun.len(), Vec::new());
         for link in links {
             if link.restricts(fate) {
-                if is_replaced || link.is_hit(&walk.all) {
+                if is_replaced || walk.asks_all || link.is_hit(&walk.all) {
                     found.extend(self.protects(&link, alias, walk).map(|it| (link, it)));
                 }
+            } else if link.acts_unlike_mysql(fate) {
+                let has_child = link.joins(0, [PROTECTING, alias]);
+                let has_child = any_row(link.child, PROTECTING, &has_child);
+                found.push((link, has_child));
             } else if link.passed_on(fate).is_some() {
                 let at = walk.begun.len();
                 walk.begun.push(Begun {

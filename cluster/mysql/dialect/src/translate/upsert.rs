@@ -60,6 +60,15 @@ impl Writer<'_> {
     ) -> Result<Option<Sql>, MysqlError> {
         let name = called(&table.name);
         let mut sets = self.sets_of_duplicate(table, sets)?;
+        if sets
+            .iter()
+            .flat_map(|set| &set.value)
+            .any(|it| it.has(Trait::Query))
+        {
+            return Err(MysqlError::unsupported(
+                "a subquery in this ON DUPLICATE KEY UPDATE (select the value in INSERT … SELECT)",
+            ));
+        }
         self.guard_sets(table, name, &mut sets);
         let Assignments { list, changed, .. } = self.assignments(table, name, &sets)?;
         let note = match (changed, self.context.found_rows) {
@@ -116,24 +125,13 @@ impl Writer<'_> {
             this.sets(table, name, sets)
         });
         self.scopes.clear();
-        let sets = sets.map_err(|error| match error.code() {
+        sets.map_err(|error| match error.code() {
             errors::BAD_FIELD if is_selected => MysqlError::unsupported(&format!(
                 "in ON DUPLICATE KEY UPDATE, a column that the SELECT does not insert unchanged: {}",
                 error.message
             )),
             _ => error,
-        });
-        let sets = sets?;
-        if sets
-            .iter()
-            .flat_map(|set| &set.value)
-            .any(|it| it.has(Trait::Query))
-        {
-            return Err(MysqlError::unsupported(
-                "a subquery in ON DUPLICATE KEY UPDATE (select the value in INSERT … SELECT)",
-            ));
-        }
-        Ok(sets)
+        })
     }
 
     /// Lets the update of an INSERT … SELECT name the SELECT's columns, where `VALUES(column)` has the same value.

@@ -132,6 +132,7 @@ impl Writer<'_> {
             let mut conditions =
                 Vec::from_iter(this.filter(Within::Where, update.selection.as_ref())?);
             let terms = this.order_of_rows(&update.order_by)?;
+            let terms = this.with_ties(terms, update.selection.as_ref(), update.limit.is_some());
             let (order, expected) = this.order_clause(&terms);
             conditions.extend(expected);
             if update.limit.is_some() {

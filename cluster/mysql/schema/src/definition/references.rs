@@ -1,10 +1,10 @@
 //! The names and the indexes of foreign keys.
 
 use sqlparser::ast::{IndexOption, TableConstraint};
-use tidegate_mysql_functions::errors;
+use tidegate_mysql_functions::{errors, warnings};
 
 use super::{Table, same};
-use crate::keys::{Key, KeyKind, KeyOrigin};
+use crate::keys::{ForeignKey, Key, KeyKind, KeyOrigin};
 use crate::types::MysqlError;
 
 /// The comment of such an index in a stored definition. Those of clients' keys are not kept.
@@ -29,6 +29,23 @@ impl Table {
         !WITHOUT_FOREIGN_KEYS
             .split(' ')
             .any(|it| same(it, &self.engine))
+    }
+
+    /// Drops the foreign keys that its storage engine lacks, and leaves their indexes. Those of `old` stay, because an
+    /// earlier release has enforced them.
+    pub fn discard_foreign_keys(&mut self, old: Option<&Self>) {
+        if !self.has_foreign_keys_in_mysql() {
+            let known = old.map_or(&[][..], |old| &old.foreign_keys);
+            let is_new = |key: &mut ForeignKey| !known.iter().any(|it| same(&it.name, &key.name));
+            for key in self.foreign_keys.extract_if(.., is_new) {
+                warnings::warn_only(errors::UNKNOWN_ERROR, || {
+                    format!(
+                        "The foreign key '{}' is discarded, as MySQL does in a {} table",
+                        key.name, self.engine
+                    )
+                });
+            }
+        }
     }
 
     /// The text of `SHOW CREATE TABLE`, which also says what made each key.

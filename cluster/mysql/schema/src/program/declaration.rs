@@ -47,7 +47,7 @@ pub(super) fn of_tokens(
         name: None,
         collation: Some(database_collation.to_owned()),
     };
-    let table = Table::read_with(&create, &default, Vec::new())?;
+    let table = Table::read_with(&create, (&default, "InnoDB"), Vec::new())?;
     let ([read], []) = (&table.columns[..], &table.keys[..]) else {
         return Err(malformed());
     };

@@ -2,16 +2,24 @@
 
 use tidegate_engine::Value;
 use tidegate_engine::memory::Reservation;
-use tidegate_mysql_dialect::Column;
+use tidegate_mysql_dialect::{Column, MysqlError};
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_wire::charsets::{to_latin1, to_own_charsets};
 use tidegate_mysql_wire::reply;
 use tidegate_mysql_wire::reply::{Answer, Form, status};
 
 use super::{Connection, PIECE_BYTES, gone, manner};
+use crate::cursor::Cursor;
 use crate::handshake::Broken;
 
 /// A client may pause with a streamed piece of up to this size, even while other results lack memory.
 const MODEST_BYTES: usize = 2 << 20;
+
+/// Where the rows of a result go.
+enum Sink<'c> {
+    Client(Form),
+    Cursor(&'c mut Cursor),
+}
 
 impl Connection {
     pub(super) async fn show(
@@ -55,14 +63,75 @@ impl Connection {
         };
         if self.transaction.is_streaming() {
             manner(&self.session).columns(&mut self.packets, &columns, status);
-            Box::pin(self.show_streamed(&columns, rows, form)).await?;
+            Box::pin(self.show_streamed(&columns, rows, Sink::Client(form))).await?;
         } else {
             let _memory = self.prepare_rows(&columns, &mut rows)?;
             manner(&self.session).columns(&mut self.packets, &columns, status);
-            self.show_rows(&columns, rows, form).await?;
+            self.show_rows(&columns, rows, &mut Sink::Client(form))
+                .await?;
         }
         let (warnings, _) = self.session.conclude(None);
         manner(&self.session).end(&mut self.packets, status, warnings);
+        Ok(())
+    }
+
+    /// Keeps all rows of a prepared statement for [`Self::fetch`], and sends their columns.
+    pub(super) async fn open_cursor(
+        &mut self,
+        id: u32,
+        columns: &[Column],
+        mut rows: Vec<Vec<Value>>,
+    ) -> Result<(), Broken> {
+        // Without an engine only the session itself answers, and its results need no file.
+        let engine = self.session.server().front.engine.get();
+        let mut cursor = Box::new(Cursor::new(
+            engine
+                .map(|it| it.store().dir().to_owned())
+                .unwrap_or_default(),
+        ));
+        let mut sink = Sink::Cursor(&mut cursor);
+        if self.transaction.is_streaming() {
+            self.show_streamed(columns, rows, sink).await?;
+        } else {
+            let _memory = self.prepare_rows(columns, &mut rows)?;
+            self.show_rows(columns, rows, &mut sink).await?;
+        }
+        self.session.prepared_mut().keep_cursor(id, cursor)?;
+        let (warnings, _) = self.session.conclude(None);
+        let status = self.transaction.status(&self.session);
+        manner(&self.session).cursor(&mut self.packets, columns, status, warnings);
+        Ok(())
+    }
+
+    /// Sends up to `rows` rows of a statement's cursor, and closes one that has fewer.
+    pub(super) async fn fetch(&mut self, id: u32, rows: u64) -> Result<(), Broken> {
+        let closed = || {
+            MysqlError::of(
+                errors::STMT_HAS_NO_OPEN_CURSOR,
+                format!("The statement ({id}) has no open cursor."),
+            )
+        };
+        let mut cursor = self
+            .session
+            .prepared_mut()
+            .take_cursor(id)?
+            .ok_or_else(closed)?;
+        let mut state = status::CURSOR_EXISTS;
+        for _ in 0..rows {
+            let Some(row) = cursor.pop().await? else {
+                state = status::LAST_ROW_SENT;
+                break;
+            };
+            self.packets.add(|out| out.extend_from_slice(&row));
+            if self.packets.len() > PIECE_BYTES {
+                self.flush().await?;
+            }
+        }
+        if state == status::CURSOR_EXISTS {
+            self.session.prepared_mut().keep_cursor(id, cursor)?;
+        }
+        let status = self.transaction.status(&self.session) | state;
+        manner(&self.session).end(&mut self.packets, status, 0);
         Ok(())
     }
 
@@ -70,11 +139,11 @@ impl Connection {
         &mut self,
         columns: &[Column],
         first: Vec<Vec<Value>>,
-        form: Form,
+        sink: Sink<'_>,
     ) -> Result<(), Broken> {
         // A move of the database must not wait for this client.
         self.session.drop_pass();
-        let sent = self.show_pieces(columns, first, form).await;
+        let sent = self.show_pieces(columns, first, sink).await;
         match &sent {
             Ok(rows) => {
                 self.transaction
@@ -99,7 +168,7 @@ impl Connection {
         &mut self,
         columns: &[Column],
         mut rows: Vec<Vec<Value>>,
-        form: Form,
+        mut sink: Sink<'_>,
     ) -> Result<u64, Broken> {
         let mut sent = 0;
         let of_guest = (self.session.is_guest()).then(|| self.session.activity().clone());
@@ -108,7 +177,7 @@ impl Connection {
             let memory = self.prepare_rows(columns, &mut rows)?;
             self.transaction
                 .set_may_pause(memory.bytes() <= MODEST_BYTES);
-            self.show_rows(columns, rows, form).await?;
+            self.show_rows(columns, rows, &mut sink).await?;
             self.flush().await?;
             drop(memory);
             rows = tokio::select! {
@@ -138,13 +207,16 @@ impl Connection {
         &mut self,
         columns: &[Column],
         rows: Vec<Vec<Value>>,
-        form: Form,
+        sink: &mut Sink<'_>,
     ) -> Result<(), Broken> {
         for mut row in rows {
             if self.session.variables().usual().reads_latin1 {
                 to_latin1(&mut row, columns);
             }
-            reply::row(&mut self.packets, columns, &row, form);
+            match sink {
+                Sink::Client(form) => reply::row(&mut self.packets, columns, &row, *form),
+                Sink::Cursor(cursor) => Box::pin(cursor.push(columns, &row)).await?,
+            }
             if self.packets.len() > PIECE_BYTES {
                 self.flush().await?;
             }

@@ -18,6 +18,8 @@ const READ_ONLY: [&str; 2] = ["transaction_read_only", "tx_read_only"];
 
 const ISOLATION: [&str; 2] = ["transaction_isolation", "tx_isolation"];
 
+const ENGINE: [&str; 2] = ["default_storage_engine", "storage_engine"];
+
 /// A system variable as it is written, and its value; `None` for DEFAULT.
 pub(crate) type Setting = (String, Option<Value>);
 
@@ -134,10 +136,13 @@ impl Session {
                 return self.variables.set(&name, Some(&of_node));
             }
             name if ISOLATION.contains(&name) && is_for_next => {
-                transaction.set_next_isolation(value.map(variables::text_of));
+                let mut next = self.variables.clone();
+                next.set(name, value)?;
+                transaction.set_next_isolation(value.and(next.system(name)).map(str::to_owned));
                 &[]
             }
             name if ISOLATION.contains(&name) => &ISOLATION,
+            name if ENGINE.contains(&name) => &ENGINE,
             name => return self.variables.set(name, value),
         };
         let mut names = names.iter();

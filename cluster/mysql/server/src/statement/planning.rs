@@ -300,6 +300,7 @@ impl Execution<'_> {
             foreign_key_checks: self.session.variables().usual().foreign_key_checks,
             zone: self.session.variables().zone_name().map(str::to_owned),
             collation: self.session.variables().collation().map(str::to_owned),
+            engine: self.session.variables().engine().map(str::to_owned),
             concat_bytes_max: self.session.variables().usual().concat_bytes_max,
             sends_bytes: self.session.variables().usual().sends_bytes,
             subtracts_signed: self.session.variables().usual().subtracts_signed,

@@ -2,10 +2,9 @@
 
 use tidegate_engine::statement_options::OnWarning;
 use tidegate_engine::{ResultSet, StatementOptions, Value};
-use tidegate_mysql_dialect::{Action, Answers, Column, MysqlError, Outline, Place, Role, Step};
+use tidegate_mysql_dialect::{Answers, Column, MysqlError, Outline, Place, Role, Step};
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::warnings::Warnings;
-use tidegate_mysql_schema::{Write, violation};
 use tidegate_mysql_wire::reply::Answer;
 use tidegate_mysql_wire::value::{column, kind_of, settle};
 
@@ -13,10 +12,8 @@ use super::Execution;
 use super::functions::calls_functions;
 use super::outcome::Outcome;
 use super::raised::{can_warn, is_auxiliary};
-use crate::duplicate;
 use crate::error::{ends_transaction, is_interrupted};
 use crate::history::History;
-use crate::session::Session;
 use crate::transaction::engine::Request;
 use crate::transaction::streaming::check_range;
 use crate::transaction::takeover::Patience;
@@ -103,12 +100,8 @@ impl Execution<'_> {
             }
             Err(_) if step.ignores_errors && !self.transaction.is_lost() => return Ok(()),
             Err(refusal) => {
-                return Err(in_mysql_words(
-                    self.session,
-                    refusal,
-                    (step, outline),
-                    &bind(self)?.0,
-                ));
+                let values = bind(self)?.0;
+                return Err(Box::pin(self.in_mysql_words(refusal, (step, outline), &values)).await);
             }
             Ok(result) => result,
         };
@@ -221,37 +214,6 @@ impl History {
             }
         }
         Ok(())
-    }
-}
-
-pub(super) fn in_mysql_words(
-    session: &Session,
-    refusal: MysqlError,
-    (step, outline): (&Step, &Outline),
-    values: &[Value],
-) -> MysqlError {
-    let tables = session.server().plans.known();
-    let write = || Write::of(&step.sql, values).unwrap_or_default();
-    let message = match refusal.code() {
-        errors::DUP_ENTRY => duplicate::told(&refusal.message, &write(), &tables),
-        errors::NO_REFERENCED_ROW => {
-            let write = write();
-            // An UPDATE may run as an upsert, and an upsert as an UPDATE.
-            let adds_rows = outline.action != Action::Update && !write.updates;
-            if write.deletes
-                || (!step.is_ddl && violation::is_of_parent(&write, adds_rows, &tables))
-            {
-                let message =
-                    "Cannot delete or update a parent row: a foreign key constraint fails";
-                return MysqlError::of(errors::ROW_IS_REFERENCED, message);
-            }
-            duplicate::child(&write, &tables, &session.server().config.database)
-        }
-        _ => None,
-    };
-    MysqlError {
-        message: message.unwrap_or(refusal.message),
-        ..refusal
     }
 }
 

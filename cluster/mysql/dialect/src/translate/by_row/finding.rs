@@ -1,12 +1,11 @@
 //! The rows that an UPDATE or a DELETE takes one by one.
 
-use sqlparser::ast::{
-    BinaryOperator, Delete, Expr, FromTable, OrderByExpr, TableFactor, TableWithJoins, Update,
-};
+use sqlparser::ast::{Delete, Expr, FromTable, OrderByExpr, TableFactor, TableWithJoins, Update};
+use tidegate_mysql_query::Within;
 use tidegate_mysql_query::scope::{Scope, id_of};
 use tidegate_mysql_query::sql::{Joined, Sql, compose};
+use tidegate_mysql_query::ties::sought_columns;
 use tidegate_mysql_query::typed::{Bond, Typed};
-use tidegate_mysql_query::{Within, conjuncts};
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::{Table, bare};
 use tidegate_mysql_schema::keys::KeyKind;
@@ -34,12 +33,20 @@ impl Writer<'_> {
         let condition = update.selection.as_ref();
         let (from, only) = self.enter_tables(std::slice::from_ref(&update.table), condition)?;
         let is_joined = only.is_none();
-        let alias = only.map_or_else(|| self.updated_alias(&update.assignments), Ok)?;
-        let Some(table) = self
-            .table_behind(&alias)
-            .filter(|it| calls || self.goes_by_row(it, Event::Update))
-        else {
+        let aliases = match only {
+            Some(alias) => vec![alias],
+            None => Vec::from_iter(
+                self.targets(&update.assignments)?
+                    .into_iter()
+                    .map(|it| it.0),
+            ),
+        };
+        let mut tables = aliases.iter().filter_map(|alias| self.table_behind(alias));
+        let Some(table) = tables.find(|it| calls || self.goes_by_row(it, Event::Update)) else {
             return Ok(None);
+        };
+        let Ok([alias]) = <[String; 1]>::try_from(aliases) else {
+            return Err(unsupported("UPDATE of several tables"));
         };
         if update.from.is_some()
             || update.returning.is_some()
@@ -177,7 +184,7 @@ impl Writer<'_> {
         Ok((self.tables_under(tables, condition)?, None))
     }
 
-    fn table_behind(&self, alias: &str) -> Option<Table> {
+    pub(in crate::translate) fn table_behind(&self, alias: &str) -> Option<Table> {
         let source = self
             .scopes
             .last()?
@@ -199,7 +206,13 @@ impl Writer<'_> {
         }
         let condition = self.filter(Within::Where, choice.condition)?;
         let condition = match choice.limit {
-            Some(limit) => self.limited(table, alias, condition, choice.order, limit)?,
+            Some(limit) => self.limited(
+                table,
+                alias,
+                (condition, choice.condition),
+                choice.order,
+                limit,
+            )?,
             None => condition.map_or(Sql::number(1), |it| it.within(Bond::And)),
         };
         let mut terms = self.order_of_rows(choice.order)?;
@@ -235,20 +248,7 @@ fn primary_key(table: &Table) -> impl Iterator<Item = &str> {
 
 /// True for a condition that most likely finds one row at most. The plan is right for more rows too.
 pub(in crate::translate) fn names_one_row(table: &Table, condition: Option<&Expr>) -> bool {
-    let terms = condition.map(conjuncts).unwrap_or_default();
-    let named = Vec::from_iter(terms.into_iter().filter_map(|term| match term {
-        Expr::BinaryOp {
-            left,
-            op: BinaryOperator::Eq,
-            right,
-        } => match (&**left, &**right) {
-            (_, Expr::Identifier(_) | Expr::CompoundIdentifier(_)) => None,
-            (Expr::Identifier(name), _) => Some(name),
-            (Expr::CompoundIdentifier(parts), _) => parts.last(),
-            _ => None,
-        },
-        _ => None,
-    }));
+    let named = sought_columns(condition);
     primary_key(table).next().is_some()
-        && primary_key(table).all(|part| named.iter().any(|it| names::same(&it.value, part)))
+        && primary_key(table).all(|part| named.iter().any(|it| names::same(it, part)))
 }

@@ -5,13 +5,14 @@ use tidegate_mysql_schema::definition::Table;
 use tidegate_mysql_schema::parsing::ignores_errors;
 use tidegate_sql::names;
 
+use super::parts::has_subquery;
 use super::relations;
 use crate::translate::insert::target;
-use crate::translate::restricting::Verdict;
 use crate::translate::{Variant, Writer};
 
 impl Writer<'_> {
-    /// Returns true if IGNORE has to skip the rows that break a foreign key, or if the order of the rows decides which do.
+    /// Returns true if IGNORE has to skip the rows that break a foreign key, if the order of the rows decides which do, or
+    /// if an upsert has a subquery.
     pub(in crate::translate) fn needs_rows(&self, statement: &Statement) -> bool {
         let definitions = self.context.definitions;
         let tables = || {
@@ -20,6 +21,11 @@ impl Writer<'_> {
         };
         match statement {
             Statement::Update(update) if update.or.is_some() && !update.order_by.is_empty() => true,
+            // The engine's upsert takes no subquery.
+            Statement::Insert(Insert {
+                on: Some(OnInsert::DuplicateKeyUpdate(sets)),
+                ..
+            }) if sets.iter().any(|set| has_subquery(&set.value)) => true,
             _ if !self.context.foreign_key_checks => false,
             Statement::Update(update) if update.or.is_some() => {
                 tables().any(|table| self.sets_linked_column(table, &update.assignments))
@@ -37,10 +43,7 @@ impl Writer<'_> {
             }
             // The usual plan has stopped at a protected child, which the cascades of an earlier row may remove.
             Statement::Delete(_) if self.statement.variant != Variant::Usual => {
-                tables().any(|it| {
-                    let tests = self.restrictions((it, &it.name), None, false, Verdict::Final);
-                    !tests.is_empty()
-                })
+                tables().any(|it| self.may_free_protected(it))
             }
             _ => false,
         }

@@ -6,7 +6,6 @@
 use tidegate_engine::{Value, names};
 use tidegate_mysql_dialect::row_plan::Work;
 use tidegate_mysql_dialect::{MysqlError, Step, row_id};
-use tidegate_mysql_functions::errors;
 
 use super::state::{Job, Row, RowWriter, Tally};
 
@@ -180,13 +179,14 @@ impl RowWriter<'_> {
             .rows
             .is_empty()
             {
-                let message = format!(
-                    "Cannot delete or update a parent row: a foreign key constraint fails (`{}`, CONSTRAINT `{}`)",
-                    table.name, key.name
-                );
+                let database = &self.statement.session.server().config.database;
+                let error = key.protects_parent(database, &table.name);
                 return Err(match job.outline.ignores {
-                    true => MysqlError::unsupported(&format!("IGNORE for this error: {message}")),
-                    false => MysqlError::of(errors::ROW_IS_REFERENCED, message),
+                    true => MysqlError::unsupported(&format!(
+                        "IGNORE for this error: {}",
+                        error.message
+                    )),
+                    false => error,
                 });
             }
         }

@@ -10,7 +10,6 @@ use super::state::{Job, Row, RowWriter, Tally};
 use crate::statement::Execution;
 use crate::statement::outcome::Outcome;
 use crate::statement::raised::{Raised, shift_row};
-use crate::statement::step::in_mysql_words;
 use crate::transaction::engine::Request;
 
 /// What became of the write of one row.
@@ -87,12 +86,13 @@ impl RowWriter<'_> {
         let mut result = match ran {
             Ok(result) => result,
             Err(error) => {
-                let error = in_mysql_words(
-                    self.statement.session,
+                let values = bind(&self.statement)?.0;
+                let error = Box::pin(self.statement.in_mysql_words(
                     error,
                     (step, job.outline),
-                    &bind(&self.statement)?.0,
-                );
+                    &values,
+                ))
+                .await;
                 if !(job.outline.ignores
                     && !self.statement.transaction.is_lost()
                     && can_be_ignored(&error))

@@ -1,0 +1,50 @@
+-- A document compares by its type, and a column normalizes its numbers.
+CREATE TABLE j (id INT PRIMARY KEY, j JSON, x TEXT)
+=> ok
+INSERT INTO j (id, j) VALUES (1, '{"n":5,"p":1.50,"s":"5","t":true,"z":null,"e":1e2,"a":[1],"u":18446744073709551615,"w":"Ab"}')
+=> 1 affected
+SELECT j FROM j
+=> '{"a": [1], "e": 100.0, "n": 5, "p": 1.5, "s": "5", "t": true, "u": 18446744073709551615, "w": "Ab", "z": null}'
+SELECT j->'$.n'='5', j->'$.s'='5', j->'$.s'=5, j->'$.n'=5.0, j->'$.t'=true, j->'$.t'=1, j->'$.t'='true', j->'$.z'='null', j->'$.a'='[1]', j->'$.w'='ab', j->'$.w'='Ab ' FROM j
+=> '0' | '1' | '0' | '1' | '1' | '0' | '0' | '0' | '0' | '0' | '0'
+SELECT j->'$.n'>'4', j->'$.s'>7, j->'$.t'>100, j->'$.z'<-5, j->'$.a'>'z', j->'$.w'<'aa', j->'$.n'<>'5', j->'$.n'<=>'5', j->'$.no'<=>NULL, j->'$.z'=0, j->'$.n'=(1=1) FROM j
+=> '0' | '1' | '1' | '1' | '1' | '1' | '1' | '0' | '1' | '0' | '0'
+SELECT j->'$.n' IN ('5','6'), j->'$.s' IN ('5','6'), j->'$.s' IN (5,6), j->'$.n' IN (5,6), j->'$.s' IN ('5'), j->'$.n' IN ('5'), j->'$.w' IN ('Ab','x'),j->'$.w' IN ('ab','x'), j->'$.t' IN (true,7), j->'$.n' IN ('5',5) FROM j
+=> '0' | '1' | '0' | '1' | '1' | '0' | '1' | '0' | '1' | '1'
+SELECT j->'$.n' BETWEEN '4' AND '6', j->'$.s' BETWEEN 4 AND 6, j->'$.w' BETWEEN 'A' AND 'B', CASE j->'$.n' WHEN '5' THEN 1 ELSE 0 END, CASE j->'$.w' WHEN 'Ab' THEN 1 ELSE 0 END,CASE j->'$.s' WHEN 5 THEN 1 ELSE 0 END, NULLIF(j->'$.n','5'), NULLIF(j->'$.z','null'), NULLIF(j->'$.w','Ab') FROM j
+=> '1' | '1' | '0' | '1' | '0' | '1' | '5' | 'null' | NULL
+SELECT j->'$.n' IN (SELECT '5'), j->'$.w' IN (SELECT 'Ab' FROM j), '5' IN (SELECT j->'$.n' FROM j), 5 IN (SELECT j->'$.s' FROM j) FROM j
+=> '0' | '1' | '0' | '0'
+DELETE FROM j WHERE j->'$.s' = 5 OR j->'$.n' = '5'
+=> 0 affected
+-- A collation that counts case sorts by the alphabet.
+CREATE TABLE c (id INT PRIMARY KEY, s VARCHAR(9) COLLATE utf8mb4_0900_as_cs, KEY (s))
+=> ok
+INSERT INTO c VALUES (1, 'apple'), (2, 'Mango'), (3, 'Apple'), (4, 'zebra'), (5, 'école'), (6, NULL)
+=> 6 affected
+SELECT s FROM c ORDER BY s
+=> NULL
+=> 'apple'
+=> 'Apple'
+=> 'école'
+=> 'Mango'
+=> 'zebra'
+SELECT s FROM c WHERE s > 'b' ORDER BY s DESC LIMIT 2
+=> 'zebra'
+=> 'Mango'
+SELECT MIN(s), MAX(s), SUM(s BETWEEN 'a' AND 'f'), SUM(s = 'apple') FROM c
+=> 'apple' | 'zebra' | '3' | '1'
+SELECT MAX(s) FROM c
+=> 'zebra'
+SELECT LEAST(s, 'b'), GREATEST(s, 'B') FROM c ORDER BY id
+=> 'apple' | 'B'
+=> 'b' | 'Mango'
+=> 'Apple' | 'B'
+=> 'b' | 'zebra'
+=> 'b' | 'école'
+=> NULL | NULL
+DELETE FROM c WHERE s < 'b'
+=> 2 affected
+-- A rounded double has no trailing zeros.
+SELECT ROUND(1.5e0, 3), TRUNCATE(1.5e0, 3), ROUND('1.5', 3), ROUND(1e20), CONCAT(ROUND(2e0, 2))
+=> '1.5' | '1.5' | '1.5' | '1e20' | '2'
