@@ -167,6 +167,22 @@ class Totals(unittest.TestCase):
         self.assertEqual([it for it in messages if "TOO_LARGE" in it or "for one" in it], [])
         self.assertEqual(self.client.run("SELECT count(*) FROM t"), [(messages.count(""),)])
 
+    def test_a_document_or_text_that_cannot_be_read_is_refused(self) -> None:
+        with MySql(self.node.mysql_port) as session:
+            session.run("CREATE TABLE d (j JSON, s LONGTEXT) ENGINE = MyISAM")
+            session.run("INSERT INTO d (s) VALUES (CONCAT('[', REPEAT('[1],', 1000000), '1]'))")
+            for statement in (
+                "SELECT JSON_VALID(s) FROM d",
+                "SELECT a FROM d, JSON_TABLE(s, '$[*]' COLUMNS (a INT PATH '$[0]')) x",
+                "UPDATE IGNORE d SET j = s",
+                f"INSERT IGNORE INTO d (j) VALUES ('[{'[1],' * 10**6}1]')",
+                "SELECT MATCH (s) AGAINST ('word' IN BOOLEAN MODE) FROM d",
+            ):
+                with self.subTest(statement[:30]), self.assertRaises(SqlError) as refused:
+                    session.run(statement)
+                self.assertEqual(refused.exception.code, 1041)
+            self.assertEqual(session.run("SELECT JSON_LENGTH(JSON_ARRAY(s)), j FROM d"), [(1, None)])
+
     def test_subscribers_that_do_not_read_share_a_total(self) -> None:
         self.client.run("INSERT INTO t SELECT hex(randomblob(500)) FROM generate_series(1, 10000)")
         links = [self.connect() for _ in range(1000)]

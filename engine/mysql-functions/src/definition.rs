@@ -36,7 +36,7 @@ pub(crate) fn too_large() -> String {
 impl Function {
     /// Runs it. Calls in each other could double a string with each level, so none grows past a limit.
     pub fn call(&self, args: &[Value]) -> Outcome {
-        let result = crate::warnings::checked(|| (self.run)(args))?;
+        let result = crate::memory::checked(|| crate::warnings::checked(|| (self.run)(args)))?;
         let largest = args.iter().map(Value::size_bytes).max().unwrap_or(0);
         match result.size_bytes() > largest.max(TEXT_MAX + 64) {
             true => Err(too_large()),

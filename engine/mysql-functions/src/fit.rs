@@ -146,13 +146,13 @@ impl Fit {
             ColumnLimit::Enum(members) => self.member(&value, members),
             ColumnLimit::Set(members) => self.members(&value, members),
             ColumnLimit::JsonText(most) => {
-                if Json::parse(&text(&value).unwrap_or_default()).is_none() {
+                if document(&value)?.is_none() {
                     let message = format!("Check constraint '{}' is violated.", self.column);
                     return Err(misfit(errors::CHECK_CONSTRAINT_VIOLATED, message));
                 }
                 self.text(value, *most)
             }
-            ColumnLimit::Json => match Json::parse(&text(&value).unwrap_or_default()) {
+            ColumnLimit::Json => match document(&value)? {
                 Some(mut json) => {
                     json.read_doubles();
                     Ok(Value::Text(json.to_string()))
@@ -446,6 +446,18 @@ pub(super) fn misfit(code: errors::Code, message: String) -> Misfit {
         number: code.number(),
         state: code.state(),
         message,
+    }
+}
+
+/// Returns `None` for a value that is no document.
+fn document(value: &Value) -> Result<Option<Json>, Misfit> {
+    let json = Json::parse(&text(value).unwrap_or_default());
+    match json.is_none() && crate::memory::take_refusal() {
+        true => Err(misfit(
+            errors::OUT_OF_RESOURCES,
+            crate::memory::REFUSAL.to_owned(),
+        )),
+        false => Ok(json),
     }
 }
 

@@ -13,6 +13,7 @@ use std::fmt::Write;
 
 use crate::TEXT_MAX;
 use crate::exact::Exact;
+use crate::memory::may_expand;
 use path::Leg;
 
 /// How deep documents may be, as in MySQL.
@@ -51,8 +52,11 @@ pub enum Step {
 }
 
 impl Json {
-    /// Reads a document. `None` where it is none.
-    pub fn parse(text: &str) -> Option<Self> {
+    /// Reads a document. `None` where it is none, or where the node has no memory for it.
+    pub(crate) fn parse(text: &str) -> Option<Self> {
+        if !may_expand(text, || tree_bytes(text)) {
+            return None;
+        }
         let mut reader = Reader { rest: text };
         let value = reader.value(0)?;
         reader.rest.trim_start().is_empty().then_some(value)
@@ -215,6 +219,22 @@ impl std::fmt::Display for Json {
         self.print(&mut text);
         f.write_str(&text)
     }
+}
+
+/// Returns the memory of a document's tree, with that of one copy and of its printed text.
+fn tree_bytes(text: &str) -> usize {
+    let (mut bytes, mut is_quoted, mut rest) = (4 * text.len(), false, text.bytes());
+    while let Some(byte) = rest.next() {
+        match (byte, is_quoted) {
+            (b'"', _) => is_quoted = !is_quoted,
+            (b'\\', true) => drop(rest.next()),
+            (b'[' | b'{', false) => bytes += 200,
+            (b',', false) => bytes += 112,
+            (b':', false) => bytes += 80,
+            _ => {}
+        }
+    }
+    bytes
 }
 
 /// Where an object has this key, or would have it.

@@ -44,6 +44,7 @@ mod lists;
 mod locales;
 mod matching;
 pub mod members;
+pub mod memory;
 mod numbers;
 mod padding;
 pub mod parse_date;

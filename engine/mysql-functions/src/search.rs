@@ -6,6 +6,7 @@
 pub(super) mod expansion;
 mod grammar;
 
+use std::borrow::Cow;
 use std::cell::{LazyCell, RefCell};
 use std::collections::BTreeMap;
 
@@ -14,7 +15,11 @@ use super::convert::{integer, text};
 use super::words::{Folding, Word};
 use super::{Function, MANY, Outcome, function};
 use crate::errors;
+use crate::memory::may_expand;
 use crate::value::Value;
+
+/// A word of a row takes this much while it is searched.
+const WORD_BYTES: usize = 2 * size_of::<Word<'_>>() + 16;
 
 /// Further words of a search do not add to the relevance.
 const RANKED_MAX: usize = 256;
@@ -132,7 +137,8 @@ fn with_search(args: &[Value], run: impl FnOnce(&[Term], &[Vec<Word<'_>>]) -> Va
     let wanted = text(&args[0]).unwrap_or_default();
     let manner = Manner::of(&args[1]);
     let folding = manner.folding;
-    let texts = Vec::from_iter(args[2..].iter().filter_map(text));
+    let fits = |text: &Cow<'_, str>| may_expand(text, || WORD_BYTES * folding.words(text).count());
+    let texts = Vec::from_iter(args[2..].iter().filter_map(text).filter(fits));
     let texts = Vec::from_iter(texts.iter().map(|text| folding.words(text).collect()));
     LAST.with_borrow_mut(|last| {
         let is_same = matches!(last, Some((known, how, _)) if *known == *wanted && *how == manner);

@@ -13,11 +13,13 @@ use crate::functions::convert::number;
 use crate::functions::report::has_effect;
 use crate::functions::warnings::checked;
 use crate::functions::{Function, MANY, Sum, all};
-use crate::supervision::may_allocate;
+use crate::memory::claims::try_claim;
+use crate::supervision::{is_running, may_allocate, may_take};
 use crate::value::Value;
 
 /// Opens a database with these functions.
 pub(super) fn add_to(options: tc::OpenOptions) -> tc::Result<tc::OpenOptions> {
+    crate::functions::memory::set_guard(may_expand);
     let mut options = options;
     for function in all() {
         let arity = if function.least == function.most {
@@ -44,6 +46,14 @@ pub(super) fn add_to(options: tc::OpenOptions) -> tc::Result<tc::OpenOptions> {
     let rule =
         tc::ExternalFunc::new_native_scalar(RULE.into(), FunctionArity::Variadic, true, Carrier)?;
     Ok(options.extension_function(sum).extension_function(rule))
+}
+
+/// A value that is converted before its statement runs is on a thread that must not wait.
+fn may_expand(bytes: usize) -> bool {
+    match is_running() {
+        true => may_take(bytes),
+        false => try_claim(bytes).is_ok(),
+    }
 }
 
 #[derive(Debug, Default)]
