@@ -314,7 +314,7 @@ class Grammar:
             [f"SELECT id, f1(v), f0(f1(u)) FROM {table} WHERE {self.condition(['id', 'f0(v)'])} ORDER BY id"],
             ["SELECT n, COUNT(*), SUM(f1(id)) FROM computed GROUP BY n ORDER BY n"],
             # MySQL counts an argument without a column once.
-            [f"SELECT COUNT(DISTINCT packed(IF(id IS NULL, '', UUID()))), SUM(f1({self.drawn('id')})) FROM {table}"],
+            [f"SELECT COUNT(DISTINCT packed(IF(id = 0, '', UUID()))), SUM(f1({self.drawn('id')})) FROM {table}"],
             *[self.copy(table)] * 2,
             ["BEGIN", write],
             ["BEGIN", self.write(table), "SAVEPOINT s", write, "ROLLBACK TO s", rows],
