@@ -13,8 +13,7 @@ CHANGES = [
     "UPDATE a {join} b ON a.k = b.id SET a.n = a.n + 1, b.n = b.id * 10{where}",
     "UPDATE a, b SET a.n = b.k, b.n = a.id WHERE a.id = b.id",
     "UPDATE a {join} b ON a.id = b.id {join} c ON c.id = b.id SET a.n = c.k, c.n = a.k, b.n = NULL{where}",
-    "INSERT INTO a (id, k, n) VALUES (1, 1, 1), (9, 2, 2), (9, 3, 3)"
-    " ON DUPLICATE KEY UPDATE n = (SELECT COUNT(*) FROM b WHERE b.k = a.k) + VALUES(n)",
+    "INSERT a (id, n) VALUES (1, 1), (9, 2), (9, 3) ON DUPLICATE KEY UPDATE n = (SELECT COUNT(*) FROM b WHERE k = a.k)",
 ]
 
 
