@@ -8,7 +8,7 @@ import unittest
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
-from select import select
+from select import POLLIN, poll
 from typing import Any
 
 from harness.hrana import CLOSE, Client, Hrana, Request, execute
@@ -149,7 +149,9 @@ class Totals(unittest.TestCase):
             with suppress(BrokenPipeError, ConnectionResetError):
                 link.sendall(f"GET /version HTTP/1.1\r\nHost: {HOST}\r\nCookie: {'x' * 60_000}".encode())
         self.assertEqual(self.client.run("SELECT 1"), [(1,)])
-        wait_for("the last connection to be closed", lambda: select([links[-1]], [], [], 0)[0])
+        last = poll()
+        last.register(links[-1], POLLIN)
+        wait_for("the last connection to be closed", lambda: last.poll(0))
 
     def test_large_writes_of_a_crowd_are_never_told_that_they_cannot_fit(self) -> None:
         def write(_: int) -> str:
