@@ -453,7 +453,8 @@ pub(crate) const ROW_VALUE_IN: Refusal = Refusal {
 pub(crate) const RIGHT_JOIN_CONDITION: Refusal = Refusal {
     reason: "right_join_condition",
     what: "beside a FULL JOIN, or a RIGHT JOIN with USING: a subquery in the ON of a later join, one \
-              in WHERE that joins tables itself, or a correlated one among the results of GROUP BY",
+              in WHERE that joins tables itself, or a correlated one among the results of GROUP BY; beside the \
+              latter also an OR in a nested subquery in WHERE",
     why: "the engine evaluates the subquery wrongly for rows without a partner",
     instead: "put the RIGHT or FULL JOIN into a subquery in FROM, or use LEFT JOIN",
 };

@@ -477,6 +477,22 @@ fn a_subquery_behind_a_right_join_sees_the_missing_row_as_missing() {
 }
 
 #[test]
+fn a_nested_subquery_with_or_beside_a_right_join_is_answered() {
+    let mut both = Both::with(
+        "CREATE TABLE p (id INT PRIMARY KEY, n); CREATE TABLE t (id INT PRIMARY KEY, k INT, s); CREATE INDEX of_k ON t (k);
+         INSERT INTO p VALUES (1, 1); INSERT INTO t VALUES (1, 5, 1), (7, 5, 1), (9, 2, 0);",
+    );
+    let nested =
+        "(SELECT (SELECT count(*) FROM t c WHERE c.s AND (c.id < 5 OR c.k = 5)) AND p.n IS NULL)";
+    both.same(&format!(
+        "SELECT t.id FROM p RIGHT JOIN t ON p.id = 3 WHERE {nested}"
+    ));
+    both.same(&format!(
+        "SELECT t.id FROM p FULL JOIN t ON p.id = t.k WHERE {nested}"
+    ));
+}
+
+#[test]
 fn a_with_table_is_found_in_the_condition_of_a_join() {
     let mut both = Both::with("CREATE TABLE t (k); INSERT INTO t VALUES ('A'), ('a'), ('b')");
     for sql in [

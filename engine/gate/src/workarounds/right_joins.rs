@@ -3,7 +3,8 @@
 //! A row of the right table that has no partner goes on with NULLs in the place of the left one, in a
 //! second pass. A subquery in the condition of a later join still sees the last row of the left table
 //! there, and so does one among the results of a group. One in WHERE that joins tables itself finds none
-//! of its rows. `p RIGHT JOIN c` is `c LEFT JOIN p`, for which the engine does it rightly, so that is
+//! of its rows, and beside a RIGHT JOIN an OR in a nested subquery makes the engine
+//! panic. `p RIGHT JOIN c` is `c LEFT JOIN p`, for which the engine does it rightly, so that is
 //! what runs. A FULL JOIN cannot be turned round.
 
 use turso_parser::ast::*;
@@ -31,17 +32,19 @@ pub(super) fn fix(core: &mut OneSelect, scope: &mut Scope<'_>) -> Result<bool> {
     let Some(at) = from.joins.iter().position(|j| keeps_right(j.operator)) else {
         return Ok(false);
     };
-    let in_where = where_clause.as_deref().is_some_and(joins_in_subquery);
+    let is_right = !matches!(
+        from.joins[at].operator,
+        JoinOperator::TypedJoin(Some(kind)) if kind.contains(JoinType::LEFT)
+    );
+    let in_where = where_clause
+        .as_deref()
+        .is_some_and(|it| joins_in_subquery(it) || (is_right && has_or_in_nested_subquery(it)));
     let sources = scope.sources_of(from);
     let in_results = group_by.is_some() && asks_of_group(columns, &sources, scope);
     if !in_where && !in_results && !from.joins[at + 1..].iter().any(asks) {
         return Ok(false);
     }
     let is_plain = |source: &Source| source.merged.is_empty() && !source.name.is_empty();
-    let is_right = !matches!(
-        from.joins[at].operator,
-        JoinOperator::TypedJoin(Some(kind)) if kind.contains(JoinType::LEFT)
-    );
     let mut later = from.joins[at + 1..].iter();
     if !is_right || later.any(|j| keeps_right(j.operator)) || !sources.iter().all(is_plain) {
         return Err(refusals::RIGHT_JOIN_CONDITION.refuse(""));
@@ -118,4 +121,20 @@ fn asks(join: &JoinedSelectTable) -> bool {
 fn joins_in_subquery(expr: &Expr) -> bool {
     let joins = |node| matches!(node, Node::From(clause) if !clause.joins.is_empty());
     walk::any_node(expr, Reach::Subqueries, joins)
+}
+
+/// Returns true if a subquery of a subquery has an OR, for which the engine may search several indexes.
+fn has_or_in_nested_subquery(expr: &Expr) -> bool {
+    let is_or = |part: &Expr| matches!(part, Expr::Binary(_, Operator::Or, _));
+    let has_or = |select: &Select| walk::any(select, Reach::Subqueries, is_or);
+    walk::any_node(expr, Reach::Own, |node| {
+        let Node::Select(outer) = node else {
+            return false;
+        };
+        walk::any_node(
+            outer,
+            Reach::Subqueries,
+            |node| matches!(node, Node::Select(inner) if !std::ptr::eq(inner, outer) && has_or(inner)),
+        )
+    })
 }
