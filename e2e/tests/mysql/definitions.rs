@@ -119,7 +119,8 @@ async fn a_default_that_an_earlier_release_did_not_convert_compares_as_an_instan
         ("e", "0"),
         ("f", "20000101"),
         ("g", "'2000-01-01'"),
-        ("h", "''"),
+        // Its default is the empty string, which a strict write refuses as a constant.
+        ("h", "0"),
     ];
     let mut client = server.login().await?;
     // MODIFY takes no zero date in the default mode.

@@ -53,10 +53,12 @@ impl Translator<'_> {
         let is_like_other =
             side.shape == Shape::Made && side.class == other.class && side.is_repeatable();
         let of_other = self.unconverted(other).filter(|_| is_like_other);
-        let value = match self.unconverted(side).or(of_other) {
-            Some(default) => exchanged(&side.operand(), &default.written, &default.meant),
-            None => side.operand(),
-        };
+        let converted = (self.unconverted(side).or(of_other)).map(|default| Typed {
+            sql: exchanged(&side.operand(), &default.written, &default.meant),
+            ..side.clone()
+        });
+        let value = (converted.as_ref()).map_or_else(|| side.operand(), |it| it.sql.clone());
+        let read = converted.as_ref().unwrap_or(side);
         let value = match is_padded(side, other) {
             true => padded(side, &value),
             false => value,
@@ -74,11 +76,11 @@ impl Translator<'_> {
                 };
                 self.bind(Parameter::Moment(*given, digits))
             }
-            _ if form == Form::LONGEST => self.longest_moment(side),
+            _ if form == Form::LONGEST => self.longest_moment(read),
             // What the form lacks goes if it is all zeros. If not, the text sorts between those of its neighbours.
             _ => compose(
                 "rtrim(replace({} || 'Z', '{}Z', ''), 'Z')",
-                &[&self.longest_moment(side), &&MIDNIGHT[form.length()..]],
+                &[&self.longest_moment(read), &&MIDNIGHT[form.length()..]],
             ),
         }
     }
