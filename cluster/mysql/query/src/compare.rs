@@ -283,6 +283,15 @@ impl Translator<'_> {
         operand: &Typed,
         values: &[Typed],
     ) -> Result<(Sql, Vec<Sql>), MysqlError> {
+        // A document is read anew for each WHEN, as the type of that value.
+        let is_anew = operand.is_document() && operand.is_repeatable() && !self.is_in_definition();
+        if is_anew && values.len() > 1 {
+            let mut tests = Vec::with_capacity(values.len());
+            for value in values {
+                tests.extend(self.case_of(operand, std::slice::from_ref(value))?.1);
+            }
+            return Ok(("CASE".into(), tests));
+        }
         let mut all = Vec::from_iter(
             values
                 .iter()
@@ -290,7 +299,7 @@ impl Translator<'_> {
                 .cloned()
                 .map(Typed::without_year),
         );
-        self.read_documents_among(&mut all, !self.is_in_definition());
+        self.read_documents_among(&mut all, is_anew);
         let is_text = has_collate(&all);
         let all = Vec::from_iter(all.into_iter().map(|it| self.beside_collate(it, is_text)));
         let (values, operand) = (&all[..values.len()], &all[values.len()]);

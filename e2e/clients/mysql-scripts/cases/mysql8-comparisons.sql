@@ -48,3 +48,9 @@ DELETE FROM c WHERE s < 'b'
 -- A rounded double has no trailing zeros.
 SELECT ROUND(1.5e0, 3), TRUNCATE(1.5e0, 3), ROUND('1.5', 3), ROUND(1e20), CONCAT(ROUND(2e0, 2))
 => '1.5' | '1.5' | '1.5' | '1e20' | '2'
+-- Each WHEN reads a document as the type of its own value, which SQLAlchemy relies on.
+SELECT CASE JSON_EXTRACT(v, '$') WHEN 'null' THEN NULL WHEN true THEN true ELSE false END
+  FROM (SELECT 1 n, 'false' v UNION SELECT 2, 'true' UNION SELECT 3, 'null') x ORDER BY n
+=> '0'
+=> '1'
+=> NULL
