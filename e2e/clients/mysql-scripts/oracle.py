@@ -27,6 +27,16 @@ def is_error(answer: list[str]) -> bool:
     return answer[0].startswith("error")
 
 
+def are_same_or_invented(ours: list[str], theirs: list[str]) -> bool:
+    """A view's column whose name is taken, or has over 64 characters, can get another invented name than in MySQL."""
+
+    def is_invented(own: str, other: str) -> bool:
+        return other.startswith("Name_exp_") and (len(own) > 64 or own.startswith("Name_exp_"))
+
+    pairs = zip(ours, theirs, strict=True)
+    return len(ours) == len(theirs) and all(own == other or is_invented(own, other) for own, other in pairs)
+
+
 def verdict(ours: Sequence[list[str]], theirs: Sequence[list[str]], is_ordered: bool = False) -> str:
     if any(map(is_error, ours)):
         return "refused"
@@ -35,7 +45,7 @@ def verdict(ours: Sequence[list[str]], theirs: Sequence[list[str]], is_ordered: 
         if sorted(own[has_names:]) != sorted(other[has_names:]):
             return "rows"
         if has_names and own[0] != other[0]:
-            return "names"
+            return "excused" if are_same_or_invented(json.loads(own[0]), json.loads(other[0])) else "names"
         if is_ordered and own[1:] != other[1:]:
             return "order"
     return "same"
