@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 
 use self::grammar::{Sign, Term, Wanted, plain, with_operators};
 use super::convert::{integer, text};
-use super::words::{Folding, Word};
+use super::words::{Folding, Word, written_words};
 use super::{Function, MANY, Outcome, function};
 use crate::errors;
 use crate::memory::may_expand;
@@ -137,7 +137,7 @@ fn with_search(args: &[Value], run: impl FnOnce(&[Term], &[Vec<Word<'_>>]) -> Va
     let wanted = text(&args[0]).unwrap_or_default();
     let manner = Manner::of(&args[1]);
     let folding = manner.folding;
-    let fits = |text: &Cow<'_, str>| may_expand(text, || WORD_BYTES * folding.words(text).count());
+    let fits = |text: &Cow<'_, str>| may_expand(text, || WORD_BYTES * written_words(text).count());
     let texts = Vec::from_iter(args[2..].iter().filter_map(text).filter(fits));
     let texts = Vec::from_iter(texts.iter().map(|text| folding.words(text).collect()));
     LAST.with_borrow_mut(|last| {

@@ -42,10 +42,7 @@ impl Folding {
 
     /// All words of a text in their order.
     pub(crate) fn words(self, text: &str) -> impl Iterator<Item = Word<'_>> {
-        let parts = text
-            .split(|c| !is_letter(c))
-            .filter(|part| !part.is_empty());
-        parts.map(move |written| self.word(written))
+        written_words(text).map(move |written| self.word(written))
     }
 
     pub(crate) fn word(self, written: &str) -> Word<'_> {
@@ -66,8 +63,10 @@ impl Folding {
     }
 }
 
-fn is_letter(c: char) -> bool {
-    c.is_alphanumeric() || c == '_'
+/// Returns the words of a text as they are written.
+pub(crate) fn written_words(text: &str) -> impl Iterator<Item = &str> {
+    let parts = text.split(|c: char| !c.is_alphanumeric() && c != '_');
+    parts.filter(|part| !part.is_empty())
 }
 
 #[derive(Debug)]

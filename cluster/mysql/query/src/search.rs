@@ -24,6 +24,8 @@ struct Search {
     texts: Sql,
     /// MyISAM reads the table for a search in boolean mode, and does not sort what it finds.
     is_scan: bool,
+    /// The search has WITH QUERY EXPANSION.
+    expands: bool,
 }
 
 impl Search {
@@ -32,7 +34,15 @@ impl Search {
         compose("{}, {}, {}", &[&self.wanted, &self.manner, &self.texts])
     }
 
-    fn relevance(&self) -> Sql {
+    fn relevance(&self) -> Typed {
+        let sql = match self.expands {
+            true => self.expanded_relevance(),
+            false => self.first_relevance(),
+        };
+        Typed::new(sql, Class::Double)
+    }
+
+    fn first_relevance(&self) -> Sql {
         compose(
             "mysql_match_rank((SELECT mysql_match_counts(group_concat(mysql_match_words({search})), \
              (SELECT count(*) FROM {table})) FROM {table} WHERE mysql_match_any({search})), {search})",
@@ -56,19 +66,9 @@ impl Search {
         );
         compose(
             "mysql_expansion_rank({}, {}, {})",
-            &[&added, &self.relevance(), &row],
+            &[&added, &self.first_relevance(), &row],
         )
     }
-}
-
-fn expands(how: Option<&SearchModifier>) -> bool {
-    matches!(
-        how,
-        Some(
-            SearchModifier::WithQueryExpansion
-                | SearchModifier::InNaturalLanguageModeWithQueryExpansion
-        )
-    )
 }
 
 impl Translator<'_> {
@@ -80,7 +80,7 @@ impl Translator<'_> {
         how: Option<&SearchModifier>,
     ) -> Result<Typed, MysqlError> {
         let search = self.search(columns, wanted, how)?;
-        let sql = match expands(how) {
+        let sql = match search.expands {
             true => compose("({} > 0)", &[&search.expanded_relevance()]),
             false => compose("mysql_match({})", &[&search.arguments()]),
         };
@@ -94,12 +94,7 @@ impl Translator<'_> {
         wanted: &Literal,
         how: Option<&SearchModifier>,
     ) -> Result<Typed, MysqlError> {
-        let search = self.search(columns, wanted, how)?;
-        let sql = match expands(how) {
-            true => search.expanded_relevance(),
-            false => search.relevance(),
-        };
-        Ok(Typed::new(sql, Class::Double))
+        Ok(self.search(columns, wanted, how)?.relevance())
     }
 
     /// Returns the relevance by which a SELECT without ORDER BY gives its rows, if it searches a FULLTEXT key.
@@ -127,14 +122,9 @@ impl Translator<'_> {
             let (wanted, how) = (&match_value.value, opt_search_modifier.as_ref());
             // An alias may have the name of a searched column.
             let aliases = std::mem::take(&mut self.scope().aliases);
-            let relevance = self.in_clause(Within::Where, |this| {
-                let sorts = !this.search(columns, wanted, how)?.is_scan;
-                sorts
-                    .then(|| this.relevance(columns, wanted, how))
-                    .transpose()
-            });
+            let search = self.in_clause(Within::Where, |this| this.search(columns, wanted, how));
             self.scope().aliases = aliases;
-            return relevance;
+            return search.map(|it| (!it.is_scan).then(|| it.relevance()));
         }
         Ok(None)
     }
@@ -169,6 +159,13 @@ impl Translator<'_> {
             }),
             texts: Vec::from_iter(columns.iter().map(Typed::text)).joined(", "),
             is_scan,
+            expands: matches!(
+                how,
+                Some(
+                    SearchModifier::WithQueryExpansion
+                        | SearchModifier::InNaturalLanguageModeWithQueryExpansion
+                )
+            ),
         })
     }
 

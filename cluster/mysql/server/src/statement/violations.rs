@@ -44,9 +44,8 @@ impl Execution<'_> {
     }
 
     fn of_parent(&self, write: &Write, outline: &Outline, tables: &Definitions) -> MysqlError {
-        let is_assigned = |name: &String| write.assigned.iter().any(|it| names::same(it, name));
         let mut keys = Vec::from_iter(tables.references_to(&write.table));
-        keys.retain(|(_, key)| !write.updates || key.parent_columns.iter().any(is_assigned));
+        keys.retain(|(_, key)| !write.updates || assigns_any(write, &key.parent_columns));
         let acts = |key: &ForeignKey| {
             let action = if write.updates {
                 key.on_update
@@ -83,9 +82,8 @@ impl Execution<'_> {
     ) -> Option<MysqlError> {
         let table = tables.stored(&write.table)?;
         let database = self.session.server().config.database.clone();
-        let is_assigned = |name: &String| write.assigned.iter().any(|it| names::same(it, name));
         let mut keys = Vec::from_iter(&table.foreign_keys);
-        keys.retain(|key| adds_rows || key.columns.iter().any(is_assigned));
+        keys.retain(|key| adds_rows || assigns_any(write, &key.columns));
         if let [only] = keys[..] {
             return Some(only.lacks_parent(&database, &table.name));
         }
@@ -119,4 +117,9 @@ impl Execution<'_> {
         }
         None
     }
+}
+
+fn assigns_any(write: &Write, columns: &[String]) -> bool {
+    let is_assigned = |name: &String| write.assigned.iter().any(|it| names::same(it, name));
+    columns.iter().any(is_assigned)
 }
