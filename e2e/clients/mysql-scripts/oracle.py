@@ -40,15 +40,18 @@ def are_same_or_invented(ours: list[str], theirs: list[str]) -> bool:
 def verdict(ours: Sequence[list[str]], theirs: Sequence[list[str]], is_ordered: bool = False) -> str:
     if any(map(is_error, ours)):
         return "refused"
+    passed = "same"
     for own, other in zip(ours, theirs, strict=True):
         has_names = other[0].startswith("[")
         if sorted(own[has_names:]) != sorted(other[has_names:]):
             return "rows"
         if has_names and own[0] != other[0]:
-            return "excused" if are_same_or_invented(json.loads(own[0]), json.loads(other[0])) else "names"
+            if not are_same_or_invented(json.loads(own[0]), json.loads(other[0])):
+                return "names"
+            passed = "excused"
         if is_ordered and own[1:] != other[1:]:
             return "order"
-    return "same"
+    return passed
 
 
 class Oracle:
@@ -102,7 +105,7 @@ class Oracle:
     def with_stored_rows(self, statements: list[str], made: Query) -> list[list[str]]:
         """Asks MySQL again, with a table of the query's rows in its place.
 
-        MySQL contradicts itself for some subqueries, such as an INTERSECT behind NOT IN.
+        MySQL can answer a subquery otherwise than the same rows in a table.
         """
         columns = [f"{kind}{at}" for at, kind in enumerate(made.kinds)]
         items = (f"{column} AS {quoted(name)}" for column, name in zip(columns, self.names(made.text), strict=True))
