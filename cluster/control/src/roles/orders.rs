@@ -13,7 +13,7 @@
 //! If something fails in the middle, the node enters the role that its history gives, as at a
 //! start; if it cannot, the process ends, and its next start decides.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use tidegate_engine::log::meta;
 use tidegate_engine::log::openings;
@@ -22,6 +22,7 @@ use tidegate_engine::{NextEpoch, Store};
 use tidegate_node::blocking::blocking;
 use tidegate_node::error::Error;
 use tidegate_node::status::State;
+use tidegate_replica::follower::state::Phase;
 
 use super::damage::resume_writes;
 use super::{Inside, RoleKeeper, Task};
@@ -30,10 +31,16 @@ pub use crate::orders::{AdminCommand, Asked, Outcome, Told, ask};
 use crate::roles::peer_conflicts::{self, Own, Verdict};
 use crate::roles::promotion::{self, Accept, Known, Loss};
 
+/// An order waits this long for a database that is being opened.
+const OPENING_MAX: Duration = Duration::from_secs(10);
+
 impl RoleKeeper {
     /// Does it. An error if the node is left without a role.
     pub(super) async fn carry_out(&mut self, asked: Asked) -> Result<(), Error> {
         tracing::info!(order = ?asked.order, "admin command received");
+        if !matches!(asked.order, AdminCommand::Drain { .. }) {
+            self.await_follower().await;
+        }
         let done = match (asked.order, self.parts.slot.lost_files()) {
             (AdminCommand::Drain { off }, _) => Ok(self.drain(off)),
             _ if self.is_managed() => Ok(Told::new(
@@ -57,6 +64,19 @@ impl RoleKeeper {
         tracing::info!(outcome = ?told.outcome, "{}", told.message);
         asked.answer.send(told).ok();
         outcome
+    }
+
+    /// A replica reports its role before its follower has opened the database. An order that arrives then waits for it.
+    async fn await_follower(&self) {
+        let follower = self.follower.borrow().clone();
+        if let Some(mut follower) = follower.filter(|_| self.duty == Task::Following) {
+            let mut slot = self.parts.slot.clone();
+            tokio::select! {
+                _ = slot.opened() => {}
+                _ = follower.state.wait_for(|it| it.phase != Phase::Starting) => {}
+                () = tokio::time::sleep(OPENING_MAX) => {}
+            }
+        }
     }
 
     fn drain(&mut self, off: bool) -> Told {
@@ -202,7 +222,7 @@ impl RoleKeeper {
         }
         let Some(engine) = self.parts.slot.get() else {
             return Err(
-                "this node has no database open at the moment; it may be receiving a snapshot"
+                "this node has no database open at the moment: it is starting, or receiving a snapshot. Try again soon"
                     .to_owned(),
             );
         };
