@@ -28,7 +28,6 @@ use tidegate_node::tasks::Tasks;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
-use tokio_util::io::InspectReader;
 use tokio_util::task::task_tracker::TaskTrackerToken;
 
 use super::eager::eagerly;
@@ -412,10 +411,10 @@ where
     let is_endless = Arc::new(AtomicBool::new(false));
     let endless = is_endless.clone();
     let head = Arc::new(Head::default());
-    let (socket, served_head) = (InspectReader::new(socket, head.counter()), head.clone());
+    let socket = Watched::new(socket, Some(head.clone()));
     let service = service_fn(move |request| {
         used.store(true, Ordering::Relaxed);
-        let head = served_head.clone();
+        let head = head.clone();
         head.end();
         let (request, unread) = Unread::lend(request);
         let answer = routes.answer(request, &place);
@@ -448,15 +447,11 @@ where
         .header_read_timeout(limits.keep_alive)
         .max_buf_size(HEAD_BYTES_MAX)
         .max_headers(HEADER_FIELDS_MAX)
-        .serve_connection(TokioIo::new(Watched::new(socket)), service)
+        .serve_connection(TokioIo::new(socket), service)
         .with_upgrades();
     let mut connection = std::pin::pin!(connection);
     let mut ended = tokio::select! {
         ended = eagerly(connection.as_mut()) => Some(ended),
-        () = head.refused() => {
-            tracing::debug!("a connection was closed: the node has no memory for its long head");
-            return;
-        }
         () = stopping.cancelled() => None,
         () = removal.cancelled() => None,
     };

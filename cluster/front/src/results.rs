@@ -5,6 +5,7 @@
 
 use std::io::{self, IoSlice};
 use std::pin::Pin;
+use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
@@ -14,6 +15,7 @@ use tidegate_engine::memory::{self, Reservation, UNCOUNTED_BYTES};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use super::error::WireError;
+use super::heads::Head;
 
 /// A client that has taken nothing for so long has stopped reading.
 const STALLED_AFTER: Duration = Duration::from_secs(10);
@@ -57,17 +59,19 @@ pub async fn stalled() {
     }
 }
 
-/// A socket whose writes fail once its client has [`stalled`].
+/// A socket whose writes fail once its client has [`stalled`], and whose reads fail if its [`Head`] is refused.
 pub(super) struct Watched<S> {
     socket: S,
+    head: Option<Arc<Head>>,
     /// Since a write had to wait.
     stalled: Option<Pin<Box<dyn Future<Output = ()> + Send>>>,
 }
 
 impl<S: Unpin> Watched<S> {
-    pub(super) fn new(socket: S) -> Self {
+    pub(super) fn new(socket: S, head: Option<Arc<Head>>) -> Self {
         Self {
             socket,
+            head,
             stalled: None,
         }
     }
@@ -94,7 +98,14 @@ impl<S: AsyncRead + Unpin> AsyncRead for Watched<S> {
         context: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.socket).poll_read(context, buffer)
+        let Self { socket, head, .. } = &mut *self;
+        head.as_deref().map_or(Ok(()), Head::admit_read)?;
+        let before = buffer.filled().len();
+        ready!(Pin::new(socket).poll_read(context, buffer))?;
+        if let Some(head) = head {
+            head.count(buffer.filled().len() - before);
+        }
+        Poll::Ready(Ok(()))
     }
 }
 

@@ -153,6 +153,17 @@ class Totals(unittest.TestCase):
         last.register(links[-1], POLLIN)
         wait_for("the last connection to be closed", lambda: last.poll(0))
 
+    def test_long_packets_on_open_connections_are_refused(self) -> None:
+        links = []
+        with suppress(SqlError):
+            while len(links) < 990:
+                links.append(self.enterContext(MySql(self.node.mysql_port)).connection._sock)
+        self.assertGreater(len(links), 900)
+        for link in links:
+            with suppress(BrokenPipeError, ConnectionResetError):
+                link.sendall(struct.pack("<I", 65_000) + b"\x03SELECT 1 -- " + b"x" * 64_000)
+        self.assertEqual(self.client.run("SELECT 1"), [(1,)])
+
     def test_large_writes_of_a_crowd_are_never_told_that_they_cannot_fit(self) -> None:
         def write(_: int) -> str:
             with MySql(self.node.mysql_port) as session:
@@ -179,6 +190,8 @@ class Totals(unittest.TestCase):
                 "UPDATE IGNORE d SET j = s",
                 f"INSERT IGNORE INTO d (j) VALUES ('[{'[1],' * 10**6}1]')",
                 "SELECT MATCH (s) AGAINST ('word' IN BOOLEAN MODE) FROM d",
+                f"SELECT COUNT(a) FROM JSON_TABLE('[\"{'x' * 10_000}\", [{'1,' * 6000}1]]', '$' COLUMNS"
+                " (a TEXT PATH '$[0]', NESTED PATH '$[1][*]' COLUMNS (b INT PATH '$'))) x",
             ):
                 with self.subTest(statement[:30]), self.assertRaises(SqlError) as refused:
                     session.run(statement)

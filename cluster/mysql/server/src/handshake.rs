@@ -41,9 +41,6 @@ const LOGIN_BYTES_MAX: usize = 64 << 10;
 /// must be asked to change, even without a password: it answers an OK with another empty packet.
 const PLACEHOLDER_PLUGIN: &str = "dummy_fallback_auth";
 
-/// A packet that waits for memory asks again after this time.
-const ROOM_POLL: Duration = Duration::from_millis(20);
-
 /// Read from a socket at once.
 const READ_BYTES: usize = 8 << 10;
 
@@ -371,9 +368,12 @@ impl Wire {
                 return Err(MysqlError::of(errors::NET_PACKET_TOO_LARGE, message).into());
             }
             refusal = refusal.or_else(|| reserve(length).err());
-            // Packets below a step claim nothing, but all connections may send one at the same time.
-            while (BUFFERED_BYTES..=STEP_BYTES).contains(&total) && are_connections_overdrawn() {
-                Box::pin(tokio::time::sleep(ROOM_POLL)).await;
+            // Packets below a step claim nothing, but all connections may send one at the same time. A wait would leave
+            // their bytes to the kernel, which charges the node for them.
+            if (BUFFERED_BYTES..=STEP_BYTES).contains(&total) && are_connections_overdrawn() {
+                let message = "The node has no memory for this statement, and closes the connection. Nothing was run: \
+                               connect again, or raise the node's memory (node.memory)";
+                return Err(MysqlError::of(errors::OUT_OF_RESOURCES, message).into());
             }
             COUNTS
                 .bytes_received

@@ -4,6 +4,7 @@ use super::Json;
 use super::path::Leg;
 use crate::convert::text;
 use crate::json_functions::{document, path};
+use crate::memory::may_expand;
 use crate::value::Value;
 use crate::{Function, MANY, Outcome, TEXT_MAX, errors, function, too_large, unless_null};
 
@@ -13,6 +14,9 @@ use crate::{Function, MANY, Outcome, TEXT_MAX, errors, function, too_large, unle
 pub(crate) const FUNCTIONS: &[Function] = &[function("mysql_json_table", (3, MANY), |a| {
     unless_null(a, table)
 })];
+
+/// The engine holds about so many copies of the result while it reads the rows.
+const COPIES: usize = 3;
 
 enum Column {
     Ordinal,
@@ -41,9 +45,12 @@ fn table(args: &[Value]) -> Outcome {
     json.read_doubles();
     let mut out = String::from("[");
     let mut print = |row: &[Json]| {
+        let capacity = out.capacity();
         out.push_str(if out.len() > 1 { "," } else { "" });
         Json::Array(row.to_vec()).print(&mut out);
-        (out.len() <= TEXT_MAX).then_some(())
+        // Nested paths repeat the cells of their parents, so the rows can be much larger than the document.
+        let fits = out.capacity() == capacity || may_expand(&out, || COPIES * out.capacity());
+        (fits && out.len() <= TEXT_MAX).then_some(())
     };
     let mut row = vec![Json::Null; rows.width];
     rows.expand(&json, (&mut row, 0), &mut print)

@@ -48,7 +48,11 @@ pub async fn serve_relayed(
     caller: &Principal,
     departure: BoxFuture<'static, ()>,
 ) {
-    let socket = socket::as_server(Box::new(Watched::new(link)), (&frontend.config).into()).await;
+    let socket = socket::as_server(
+        Box::new(Watched::new(link, None)),
+        (&frontend.config).into(),
+    )
+    .await;
     let connection = Connection {
         greeted: true,
         ..Connection::new(frontend, Caller::relayed(caller))
