@@ -37,7 +37,20 @@ def search(draw: Random) -> str:
     return f"'{wanted}'" + draw.choice(["", " WITH QUERY EXPANSION"])
 
 
+def myisam_case(draw: Random) -> list[str]:
+    """MyISAM has no syntax errors. Its words have four letters or more, and its relevance is not InnoDB's."""
+    words = [it for it in WORDS if len(it) > 3]
+    rows = ", ".join(f"({at}, '{' '.join(draw.choices(words, k=3))}')" for at in range(1, ROWS + 1))
+    statements = ["DROP TABLE IF EXISTS f", "CREATE TABLE f (id INT PRIMARY KEY, a TEXT, FULLTEXT (a)) ENGINE = MyISAM"]
+    forms = [*MISTAKES, "{}-{}", "{}+{} -{}", "{}@{}.org", "+{} -{}", "+({} {}) {}", '"{} {}" {}*', "{} - {}"]
+    searches = [draw.choice(forms).format(*draw.sample(words, 3)) for _ in range(12)]
+    reads = [f"SELECT id FROM f WHERE MATCH (a) AGAINST ('{it}' IN BOOLEAN MODE) ORDER BY id" for it in searches]
+    return [*statements, f"INSERT INTO f VALUES {rows}", *reads]
+
+
 def case(draw: Random) -> list[str]:
+    if draw.random() < 0.15:
+        return myisam_case(draw)
     rows = ", ".join(f"({at}, '{text(draw, 2)}', '{text(draw, 5)}')" for at in range(1, ROWS + 1))
     statements = [
         "DROP TABLE IF EXISTS f, k",

@@ -3,11 +3,15 @@
 from random import Random
 
 STRINGS = ["''", "'n/a'", "'12abc'", "'7'", "'2024-01-05'", "'2024-01-05 later'"]
+# A comparison refuses these constants, although they look like dates.
+NO_DAYS = ["'0000-00-00'", "'2024-00-05'", "'2024-02-31'"]
+COMPARISONS = ["d >= {value}", "at < {value}", "d NOT IN ({value})", "d BETWEEN '2020-01-01' AND {value}"]
 # Each condition converts `{value}`, which is a constant or a column.
 CONDITIONS = [
     *["d >= {value}", "d = {value}", "at < {value}", "{value} <> d", "d BETWEEN {value} AND '2030-01-01'"],
     *["n = {value}", "n < {value} + 1", "{value} * 2 > n", "DATE({value}) < d", "YEAR({value}) > n"],
     *["DATEDIFF(d, {value}) > 0", "CAST({value} AS SIGNED) = n", "CAST({value} AS CHAR(1)) = '7'", "ABS({value}) > 1"],
+    *["INET_ATON({value}) IS NULL", "UNHEX({value}) IS NULL"],
 ]
 WRITES = [
     "DELETE FROM t WHERE {condition}",
@@ -31,6 +35,9 @@ def case(draw: Random) -> list[str]:
     for _ in range(6):
         write = draw.choice(WRITES)
         value = "s" if "unread" in write else draw.choice(["s", draw.choice(STRINGS)])
-        write = write.format(condition=draw.choice(CONDITIONS).format(value=value))
+        condition = draw.choice(CONDITIONS).format(value=value)
+        if "WHERE {condition}" in write and draw.random() < 0.2:
+            condition = draw.choice(COMPARISONS).format(value=draw.choice(NO_DAYS))
+        write = write.format(condition=condition)
         statements += ["BEGIN", write, "SELECT id, n FROM t UNION ALL SELECT id, 0 FROM copy ORDER BY 1, 2", "ROLLBACK"]
     return statements

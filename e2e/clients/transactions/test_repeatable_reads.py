@@ -51,6 +51,15 @@ class Reads:
                         self.b.run(TRANSFER)
                         self.is_old(second, 50, or_conflict=second == AROUND_A_LOCK)
 
+    def test_the_sizes_of_tables_belong_to_no_snapshot(self):
+        for begin in "BEGIN", "START TRANSACTION WITH CONSISTENT SNAPSHOT":
+            for sizes in "SHOW TABLE STATUS WHERE name = 'rate'", "SELECT table_rows FROM information_schema.tables":
+                with self.subTest(begin, sizes=sizes):
+                    self.a.script(begin, balance(1), sizes, "INSERT INTO note VALUES (1)")
+                    self.b.run("INSERT INTO rate VALUES (LEFT(UUID(), 8), 1)")
+                    self.a.script(sizes, "INSERT INTO note VALUES (2)", sizes, balance(2), "COMMIT")
+        self.assertEqual(self.b.value("SELECT COUNT(*) FROM note"), 8)
+
     def test_a_consistent_snapshot_keeps_its_moment_after_a_write(self):
         self.a.run("START TRANSACTION WITH CONSISTENT SNAPSHOT")
         self.b.run(TRANSFER)

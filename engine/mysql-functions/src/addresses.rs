@@ -3,20 +3,22 @@
 use std::net::{Ipv4Addr, Ipv6Addr};
 
 use super::convert::{bytes, from_bytes, integer, text};
+use super::warnings::or_incorrect;
 use super::{Function, function};
 use crate::value::Value;
 
 pub(super) const FUNCTIONS: &[Function] = &[
     function("mysql_inet_aton", (1, 1), |a| {
         let number = text(&a[0]).and_then(|address| abbreviated(&address));
-        Ok(number.map_or(Value::Null, |number| Value::Integer(number.into())))
+        let number = number.map(|number| Value::Integer(number.into()));
+        Ok(or_incorrect(number, &a[0], "inet_aton"))
     }),
     function("mysql_inet_ntoa", (1, 1), |a| {
         let number = integer(&a[0]).and_then(|number| u32::try_from(number).ok());
-        Ok(number.map_or(Value::Null, |number| {
-            Value::Text(Ipv4Addr::from(number).to_string())
-        }))
+        let address = number.map(|number| Value::Text(Ipv4Addr::from(number).to_string()));
+        Ok(or_incorrect(address, &a[0], "inet_ntoa"))
     }),
+    // It raises no warning, because the CHECKs of stored tables call it for IS_IPV4 and IS_IPV6.
     function("mysql_inet6_aton", (1, 1), |a| {
         Ok(text(&a[0])
             .and_then(|address| octets(&address))

@@ -186,6 +186,11 @@ impl Collation {
         )
     }
 
+    /// Returns true if a word of ASCII letters is [folded](Self::folded) by making them small.
+    pub(crate) fn folds_plain_letters(self) -> bool {
+        self.weights.folds_ascii()
+    }
+
     /// The weights of a word's letters, without accents, as one token of an FTS5 index. That of its beginning is the
     /// beginning of this. Plain letters stand for their own weights, so `Café` gives `cafe`.
     pub(crate) fn folded(self, word: &str) -> String {

@@ -457,10 +457,11 @@ fn joined(args: &[Value]) -> Outcome {
             Json::Text(inner) => Json::parse(&inner),
             other => Some(other),
         };
-        if let Some(Json::Array(parts)) = row
-            && let Some((Json::Text(text), keys)) = parts.split_first()
+        if let Some(Json::Array(mut parts)) = row
+            && !parts.is_empty()
+            && let Json::Text(text) = parts.remove(0)
         {
-            kept.push((text.clone(), keys.to_vec()));
+            kept.push((text, parts));
         }
     }
     if directions.starts_with('d') {

@@ -78,6 +78,7 @@ use tidegate_sql::value;
 pub use decimals::Sum;
 pub use definition::{Function, MANY, Outcome};
 use definition::{TEXT_MAX, function, too_large, unless_null};
+pub use search::from_myisam;
 pub use statistics::DoubleSum;
 
 /// All of them.

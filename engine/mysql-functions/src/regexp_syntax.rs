@@ -21,6 +21,8 @@ const CLASSES: [(&str, &str); 10] = [
 /// What needs backtracking.
 const UNSUPPORTED: [&str; 6] = ["(?=", "(?!", "(?<=", "(?<!", "(?>", r"\k"];
 
+const SHARP_S: &str = "(?:ß|ss)";
+
 /// How a pattern is matched, and against what.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Options {
@@ -38,6 +40,10 @@ pub(super) struct Options {
 pub(super) fn respelled(pattern: &str, options: Options) -> Result<String, String> {
     let (mut made, mut rest) = (String::new(), pattern);
     let (mut depth, mut is_multiline) = (0_usize, options.is_multiline);
+    // ICU folds `ß` to `ss` in literal text. Flags and the names of groups or properties are not such text.
+    let folds_sharp_s = !options.counts_case
+        && !options.is_binary
+        && !["(?", r"\p", r"\P"].iter().any(|it| pattern.contains(it));
     while let Some(first) = rest.chars().next() {
         let is_reference = matches!(rest.as_bytes(), [b'\\', b'1'..=b'9', ..]);
         if depth == 0 && (is_reference || UNSUPPORTED.iter().any(|it| rest.starts_with(it))) {
@@ -75,6 +81,10 @@ pub(super) fn respelled(pattern: &str, options: Options) -> Result<String, Strin
             '$' if depth == 0 && options.ends_line && !is_multiline => {
                 (1, format!(r"(?:(?<{LINE_END}{}>\n)?\z)", rest.len()))
             }
+            'ß' if folds_sharp_s && depth == 0 => (first.len_utf8(), SHARP_S.into()),
+            's' | 'S' if folds_sharp_s && depth == 0 && options.is_unicode && is_double_s(rest) => {
+                (2, SHARP_S.into())
+            }
             '~' => (1, r"\~".into()),
             _ => (first.len_utf8(), first.into()),
         };
@@ -82,6 +92,12 @@ pub(super) fn respelled(pattern: &str, options: Options) -> Result<String, Strin
         rest = &rest[length..];
     }
     Ok(made)
+}
+
+/// Returns true if the letter `s` at the start is followed by another one that has no quantifier.
+fn is_double_s(rest: &str) -> bool {
+    let behind = rest[1..].strip_prefix(['s', 'S']);
+    behind.is_some_and(|it| !it.starts_with(['*', '+', '?', '{']))
 }
 
 /// The length of the `[:name:]` that `rest` begins with, and its spelling.

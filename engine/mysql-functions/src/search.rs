@@ -6,10 +6,10 @@
 pub(super) mod expansion;
 mod grammar;
 
-use std::borrow::Cow;
 use std::cell::{LazyCell, RefCell};
 use std::collections::BTreeMap;
 
+pub use self::grammar::from_myisam;
 use self::grammar::{Sign, Term, Wanted, plain, with_operators};
 use super::convert::{integer, text};
 use super::words::{Folding, Word, written_words};
@@ -87,7 +87,6 @@ pub(super) const FUNCTIONS: &[Function] = &[
 ];
 
 /// How to search: 1 for a search with operators or else 0, and optionally a blank and the mark of the columns.
-/// Release 0.2.0 reads the number alone.
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct Manner {
     has_operators: bool,
@@ -132,34 +131,57 @@ fn query(terms: &[Term], for_any: bool) -> Value {
     })
 }
 
+/// Returns false if the words of a text do not fit the node's memory. The call then fails.
+fn has_room(text: &str) -> bool {
+    may_expand(text, || WORD_BYTES * written_words(text).count())
+}
+
 /// Calls `run` with the search and the words of the texts. `args` are those of `mysql_match`.
 fn with_search(args: &[Value], run: impl FnOnce(&[Term], &[Vec<Word<'_>>]) -> Value) -> Outcome {
     let wanted = text(&args[0]).unwrap_or_default();
     let manner = Manner::of(&args[1]);
-    let folding = manner.folding;
-    let fits = |text: &Cow<'_, str>| may_expand(text, || WORD_BYTES * written_words(text).count());
-    let texts = Vec::from_iter(args[2..].iter().filter_map(text).filter(fits));
-    let texts = Vec::from_iter(texts.iter().map(|text| folding.words(text).collect()));
+    let texts = Vec::from_iter(args[2..].iter().filter_map(text).filter(|it| has_room(it)));
     LAST.with_borrow_mut(|last| {
-        let is_same = matches!(last, Some((known, how, _)) if *known == *wanted && *how == manner);
-        if !is_same {
-            let search = match manner.has_operators {
-                true => with_operators(&wanted, folding)
-                    .ok_or_else(|| errors::PARSE_ERROR.text("syntax error in a search"))?,
-                false => plain(&wanted, folding),
-            };
-            *last = Some((wanted.into_owned(), manner, search));
-        }
-        Ok(run(
-            last.as_ref().map_or(&[], |(_, _, search)| search),
-            &texts,
-        ))
+        let search = match last.take_if(|it| it.text == *wanted && it.manner == manner) {
+            Some(known) => last.insert(known),
+            None => last.insert(Search::read(wanted.into_owned(), manner)?),
+        };
+        let words = |text| manner.folding.words_for(text, &search.folded);
+        let texts = Vec::from_iter(texts.iter().map(AsRef::as_ref).map(words));
+        Ok(run(&search.terms, &texts))
     })
+}
+
+/// The text of a search, with what it was read as.
+struct Search {
+    text: String,
+    manner: Manner,
+    terms: Vec<Term>,
+    /// All words of the terms.
+    folded: Vec<String>,
+}
+
+impl Search {
+    fn read(text: String, manner: Manner) -> Result<Self, String> {
+        let terms = match manner.has_operators {
+            true => with_operators(&text, manner.folding)
+                .ok_or_else(|| errors::PARSE_ERROR.text("syntax error in a search"))?,
+            false => plain(&text, manner.folding),
+        };
+        let words = mentioned(&terms, &|_| true).into_iter();
+        let folded = words.map(|(word, _)| word.folded().to_owned()).collect();
+        Ok(Self {
+            text,
+            manner,
+            terms,
+            folded,
+        })
+    }
 }
 
 thread_local! {
     /// A search is read once for as long as a thread meets the same one.
-    static LAST: RefCell<Option<(String, Manner, Vec<Term>)>> = const { RefCell::new(None) };
+    static LAST: RefCell<Option<Search>> = const { RefCell::new(None) };
 }
 
 /// A word, and true if it is the beginning of words.

@@ -146,7 +146,8 @@ pub(super) const FUNCTIONS: &[Function] = &[
         })
     }),
     function("mysql_unhex", (1, 1), |a| {
-        unless_null(a, |a| Ok(unhex(&text(&a[0]).unwrap_or_default())))
+        let bytes = text(&a[0]).and_then(|digits| unhex(&digits));
+        Ok(crate::warnings::or_incorrect(bytes, &a[0], "unhex"))
     }),
     function("mysql_quote", (1, 1), |a| bytewise(a, quote)),
     function("mysql_strcmp", (2, 3), |a| {
@@ -369,13 +370,13 @@ fn insert(args: &[Value]) -> Outcome {
     })
 }
 
-fn unhex(text: &str) -> Value {
+fn unhex(text: &str) -> Option<Value> {
     let text = if text.len() % 2 == 1 {
         format!("0{text}")
     } else {
         text.to_owned()
     };
-    hex::decode(text).map_or(Value::Null, from_bytes)
+    hex::decode(text).ok().map(from_bytes)
 }
 
 #[cfg(test)]

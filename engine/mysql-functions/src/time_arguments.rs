@@ -182,7 +182,24 @@ pub fn compared_moment(value: &Value) -> Moment {
     read.map(|read| read.moment).unwrap_or_default()
 }
 
-/// The same for a TIME.
+/// Returns false for a string that is no day of the calendar, or has zeros that these modes forbid. A comparison in a
+/// write takes no such constant.
+pub fn is_comparable_date(value: &Value, zero_modes: u8) -> bool {
+    let is_allowed =
+        |date: Moment| date.is_storable() && allows(Some(&Value::Integer(zero_modes.into())), date);
+    value.as_text().is_none() || read_date::compared(value).is_some_and(is_allowed)
+}
+
+/// Returns a constant that a write compares with dates. One that is not comparable counts as the zero date, and warns.
+pub fn compared_in_write(value: &Value, zero_modes: u8) -> Moment {
+    if is_comparable_date(value, zero_modes) {
+        return compared_moment(value);
+    }
+    warn_compared("datetime", value);
+    Moment::default()
+}
+
+/// Returns one side of a comparison of times. What is none counts as zero, and warns.
 pub fn compared_time(value: &Value) -> String {
     let (span, is_whole) = read_date::span_and_end(value).unwrap_or_default();
     if !is_whole || !is_in_time_range(span) {

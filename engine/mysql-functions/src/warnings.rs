@@ -6,11 +6,13 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
+use crate::convert;
 use crate::deferred::Held;
-use crate::errors::Code;
+use crate::errors::{self, Code};
 use crate::report::Counts;
 use crate::running_sums::List;
 use crate::stored::Round;
+use crate::value::Value;
 
 /// How many a statement keeps. Further ones are only counted.
 pub const KEPT_MAX: usize = 64;
@@ -125,6 +127,16 @@ pub fn warn(code: Code, message: impl FnOnce() -> String) {
     let message = shortened(&message());
     with_current(|current| current.failure = Some(code.text(&message)));
     raise(Level::Warning, code, || message);
+}
+
+/// Returns the result of a function. If it has none for an argument that is not NULL, that raises warning 1411.
+pub(crate) fn or_incorrect(result: Option<Value>, argument: &Value, function: &str) -> Value {
+    if let (None, Some(given)) = (&result, convert::text(argument)) {
+        warn(errors::WRONG_VALUE_FOR_TYPE, || {
+            format!("Incorrect string value: '{given:.128}' for function {function}")
+        });
+    }
+    result.unwrap_or(Value::Null)
 }
 
 /// Raises a warning that is no error in a strict write either.

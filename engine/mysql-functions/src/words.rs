@@ -45,6 +45,30 @@ impl Folding {
         written_words(text).map(move |written| self.word(written))
     }
 
+    /// Does the same for a search of these folded words. Most words of a row begin with none of them, and are not
+    /// folded: they keep their places, and equal nothing.
+    pub(crate) fn words_for<'t>(self, text: &'t str, sought: &[String]) -> Vec<Word<'t>> {
+        let is_simple = !matches!(self, Self::Collation(it) if !it.folds_plain_letters());
+        let is_other = |written: &[u8]| {
+            let begins_it = |word: &String| {
+                let start = written.get(..word.len());
+                start.is_some_and(|it| it.eq_ignore_ascii_case(word.as_bytes()))
+            };
+            is_simple
+                && written.iter().all(u8::is_ascii_alphabetic)
+                && !sought.iter().any(begins_it)
+        };
+        let word = |written: &'t str| match is_other(written.as_bytes()) {
+            true => Word {
+                written: written.into(),
+                folded: String::new(),
+                folding: self,
+            },
+            false => self.word(written),
+        };
+        written_words(text).map(word).collect()
+    }
+
     pub(crate) fn word(self, written: &str) -> Word<'_> {
         let folded = match self {
             Self::Collation(collation) => collation.folded(written),

@@ -162,6 +162,8 @@ fn plan_tokens(
         None => {}
         Some(Ok(Shown::Plan(plan))) => return Ok(plan),
         Some(Ok(Shown::Where(listing, condition))) => {
+            outline.reads_no_table =
+                !(0..tokens.len()).any(|at| parsing::is(&tokens, at, "SELECT"));
             let condition =
                 (!condition.is_empty()).then(|| parsing::expression(condition, context.modes));
             let condition = condition.transpose()?;

@@ -8,9 +8,10 @@ use sqlparser::ast::{
     BinaryOperator, Expr, JoinConstraint, JoinOperator, Select, SelectItem, TableFactor,
     TableWithJoins, Visit, Visitor,
 };
-use tidegate_mysql_query::{conjuncts, listed_name};
+use tidegate_mysql_query::conjuncts;
 use tidegate_mysql_schema::catalogue::schema::is_by_table;
 use tidegate_mysql_schema::definition::bare;
+use tidegate_mysql_schema::spelling::listed_name;
 use tidegate_mysql_schema::types::Modes;
 use tidegate_mysql_schema::{limits, parsing};
 use tidegate_sql::Value;

@@ -43,7 +43,8 @@ pub struct Outline {
     pub ignores: bool,
     /// A warning is its error.
     pub is_strict: bool,
-    /// It is a query such as `SELECT 1`, which belongs to no transaction.
+    /// It belongs to no transaction and to no snapshot: it is a query such as `SELECT 1`, or it reads only the catalogue,
+    /// whose row counts change with every commit of others.
     pub reads_no_table: bool,
     /// For each row behind VALUES, the number of parameters before it.
     row_starts: Vec<usize>,
@@ -219,7 +220,7 @@ impl Outline {
                 (Action::Insert { listed, updates }, insert.ignore)
             }
             Statement::Query(query) => {
-                self.reads_no_table = self.uses.tables.is_empty();
+                self.reads_no_table = !self.uses.names_stored_table;
                 // A value that a stored program writes is converted by the rules of a write.
                 self.is_strict =
                     modes.strict && self.uses.functions.contains(Fitting::Write.function());

@@ -65,7 +65,7 @@ impl Translator<'_> {
             let (key, value) = (self.expression(key)?, self.expression(value)?);
             let object = compose(
                 "json_group_object({}, {}){}",
-                &[&key.text(), &value.in_json(), over],
+                &[&key.text(), &self.for_document(&value).in_json(), over],
             );
             let sql = compose("mysql_json(nullif({}, '{}'))", &[&object, &"{}"]);
             return Ok(Typed {
@@ -134,7 +134,7 @@ impl Translator<'_> {
             }
             "sum" | "avg" => self.summed(name, &arg, window, &of),
             "json_arrayagg" => {
-                let array = of("json_group_array", arg.in_json());
+                let array = of("json_group_array", self.for_document(&arg).in_json());
                 Typed::new(
                     compose("mysql_json(nullif({}, '[]'))", &[&array]),
                     Class::Json,

@@ -472,7 +472,7 @@ impl Translator<'_> {
             && (all.iter()).all(|value| value.is_string() && value.sql.as_parameter().is_some());
         if let [only] = all.as_slice() {
             self.note_equality(&expr, only);
-            if expr.class == Class::Double {
+            if expr.class == Class::Double || (expr.is_day() && self.site.is_write) {
                 return self.compare(&expr, if negated { "<>" } else { "=" }, only);
             }
         }

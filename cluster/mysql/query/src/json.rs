@@ -92,6 +92,14 @@ impl Translator<'_> {
         ty.cast_from = own.or(extracts.then_some(EXTRACTED));
     }
 
+    /// Returns a value that goes into a document. A table's definition keeps the form in which its rows were stored.
+    pub(super) fn for_document(&self, value: &Typed) -> Typed {
+        match self.is_in_definition() {
+            true => value.clone(),
+            false => value.with_microseconds(),
+        }
+    }
+
     /// The JSON functions that look at the types of their arguments; `None` for another.
     pub(super) fn json_call(
         &mut self,
@@ -105,7 +113,10 @@ impl Translator<'_> {
             let pair = |[key, value]: &[Typed; 2]| {
                 compose(
                     "{}, {}",
-                    &[&key.clone().with_bits_as_bytes().text(), &value.marked()],
+                    &[
+                        &key.clone().with_bits_as_bytes().text(),
+                        &self.for_document(value).marked(),
+                    ],
                 )
             };
             Ok(Vec::from_iter(pairs.iter().map(pair)).joined(", "))
@@ -118,7 +129,10 @@ impl Translator<'_> {
         };
         let each = |of: fn(&Typed) -> Sql| Vec::from_iter(args.iter().map(of)).joined(", ");
         let sql = match (name, args) {
-            ("json_array", _) => compose("mysql_json_array({})", &[&each(Typed::marked)]),
+            ("json_array", _) => {
+                let values = Vec::from_iter(args.iter().map(|it| self.for_document(it).marked()));
+                compose("mysql_json_array({})", &[&values.joined(", ")])
+            }
             ("json_object", _) => {
                 self.checked_object(compose("mysql_json_object({})", &[&pairs(args)?]), args)?
             }
@@ -186,7 +200,7 @@ impl Translator<'_> {
         }
         let sql = compose(
             "mysql_json_member({}, {})",
-            &[&value.marked(), &array.text()],
+            &[&self.for_document(&value).marked(), &array.text()],
         );
         Ok(Typed::new(sql, Class::Integer).over([&value, &array]))
     }

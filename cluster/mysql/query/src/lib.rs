@@ -90,7 +90,7 @@ pub use tidegate_mysql_values::{derivation, precision, sql, typed, value_type};
 pub use expectations::Variant;
 pub use finding::any_expression;
 pub use listed::filtered;
-pub use lookups::{Gathered, Lookups, conjuncts, listed_name};
+pub use lookups::{Gathered, Lookups, conjuncts};
 pub use site::{Scoped, Site, Within};
 pub use sizes::rows_of as estimated_rows;
 pub use translator::{Fitter, Input, StatementState, Translator};

@@ -2,13 +2,16 @@
 
 use sqlparser::ast::{Expr, ObjectName};
 use tidegate_mysql_schema::catalogue::processes::ProcessList;
-use tidegate_mysql_schema::catalogue::{Listing, schema};
+use tidegate_mysql_schema::catalogue::{Listing, schema, tables};
+use tidegate_mysql_schema::spelling::listed_name;
 use tidegate_mysql_schema::types::{Answers, Context, MysqlError, Parameter, Plan, unknown_table};
+use tidegate_sql::names;
 
 use super::derivation::Derivation;
-use super::lookups::listed_name;
+use super::lookups::Lookups;
 use super::scope::{Field, Scope, Source};
 use super::sizes::MEASURED;
+use super::ties::column_name;
 use super::value_type::Type;
 use super::views::current;
 use super::{Input, Site, Translator, Within};
@@ -38,16 +41,23 @@ impl Translator<'_> {
             ..*self.context
         };
         let listing = schema::table(&table, &context);
-        let listing = listing.ok_or_else(|| unknown_table("information_schema", &table))?;
+        let mut listing = listing.ok_or_else(|| unknown_table("information_schema", &table))?;
         if table.eq_ignore_ascii_case("PROCESSLIST") {
             return Ok(Some(self.listed_as(&listing, ProcessList::PARAMETER)));
         }
         let gathered = self.statement.lookups.and_then(|it| it.gathered.as_ref());
-        if let Some(rows) = gathered.and_then(|it| it.get(&table.to_ascii_uppercase())) {
-            return Ok(Some(self.listed(&Listing {
-                rows: rows.clone(),
-                ..listing
-            })));
+        let gathered = gathered.and_then(|it| it.get(&table.to_ascii_uppercase()));
+        if let Some(rows) = gathered {
+            listing.rows.clone_from(rows);
+        }
+        // Programs ask so whether the server has a view. Other queries want only the tables of their users.
+        if table.eq_ignore_ascii_case("TABLES")
+            && self.statement.lookups.is_some_and(Lookups::names_catalogue)
+        {
+            listing.rows.extend(tables::of_catalogue());
+        }
+        if gathered.is_some() {
+            return Ok(Some(self.listed(&listing)));
         }
         let demand = self.scope().sizes.clone();
         if listing.has_sizes() && demand.is_none() {
@@ -61,6 +71,15 @@ impl Translator<'_> {
             field.demand.clone_from(&demand);
         }
         Ok(Some((sql, fields)))
+    }
+
+    /// Returns the name of the column of `information_schema` that an item of a select list is, also through a subquery.
+    pub(super) fn name_in_catalogue(&self, item: &Expr) -> Option<String> {
+        let (written, catalogue) = (column_name(item)?, Derivation::of_catalogue());
+        let mut fields = self.sources().iter().flat_map(|it| &it.fields);
+        let is_it =
+            |it: &&Field| it.ty.derivation == catalogue && names::same(&it.name, &written.value);
+        fields.find(is_it).map(|it| it.name.clone())
     }
 
     pub(super) fn listed(&mut self, listing: &Listing) -> (String, Vec<Field>) {

@@ -7,12 +7,12 @@ use std::collections::HashMap;
 use std::sync::{Arc, OnceLock};
 
 use sqlparser::ast::{
-    BinaryOperator as Op, Expr, InTarget, JoinConstraint, JoinOperator, ObjectName, Select,
-    TableFactor, Value as Literal,
+    BinaryOperator as Op, Expr, InTarget, JoinConstraint, JoinOperator, Select, TableFactor,
+    Value as Literal,
 };
 use tidegate_mysql_schema::catalogue::schema::is_by_table;
-use tidegate_mysql_schema::definition::bare;
 use tidegate_mysql_schema::program::Authorship;
+use tidegate_mysql_schema::spelling::listed_name;
 use tidegate_mysql_schema::time_contents::Questions;
 use tidegate_mysql_schema::titles::Title;
 use tidegate_mysql_schema::wording::Wording;
@@ -79,18 +79,16 @@ impl Lookups {
         name
     }
 
+    /// Returns true if a parameter names `information_schema`. The plan then serves only these values, also if none does.
+    pub(super) fn names_catalogue(&self) -> bool {
+        self.has_read_names.get_or_init(|| ());
+        (self.names.iter().flatten()).any(|it| names::same(it, "information_schema"))
+    }
+
     /// False if the plan serves only these values.
     pub fn is_reusable(&self) -> bool {
         self.has_read_names.get().is_none() && self.authorship.is_none()
     }
-}
-
-/// The name of a table of `information_schema`.
-pub fn listed_name(name: &ObjectName) -> Option<String> {
-    let [database, _] = name.0.as_slice() else {
-        return None;
-    };
-    names::same(&database.as_ident()?.value, "information_schema").then(|| bare(name))
 }
 
 /// The operands of a condition's ANDs, in their order.

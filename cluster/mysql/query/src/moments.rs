@@ -74,7 +74,12 @@ impl Translator<'_> {
                     Form::Date => None,
                     Form::Moment(digits) => Some(digits),
                 };
-                self.bind(Parameter::Moment(*given, digits))
+                let is_checked = self.site.is_write && !self.is_in_definition();
+                self.bind(Parameter::Moment {
+                    given: *given,
+                    digits,
+                    zero_modes: is_checked.then(|| self.zero_modes()),
+                })
             }
             _ if form == Form::LONGEST => self.longest_moment(read),
             // What the form lacks goes if it is all zeros. If not, the text sorts between those of its neighbours.
@@ -155,7 +160,7 @@ impl Translator<'_> {
         };
         match other.shape {
             Shape::Given(given) if is_lax && day.is_day() && other.is_string() => {
-                Some(self.bind(Parameter::IsDate(given)))
+                Some(self.bind(Parameter::IsDate(given, self.zero_modes())))
             }
             _ => None,
         }

@@ -98,7 +98,8 @@ impl Translator<'_> {
         made.with_magnitude(digits).over([given])
     }
 
-    /// ROUND or TRUNCATE. A constant number of places is the scale of the result.
+    /// ROUND or TRUNCATE. A constant number of places is the scale of the result, but adds none to a DECIMAL. A table's
+    /// definition keeps the zeros with which its rows were stored.
     fn rounded(&self, name: &str, value: &Typed, places: &Typed) -> Typed {
         if value.class.is_time() {
             return self.rounded_time(name, value, places);
@@ -107,8 +108,7 @@ impl Translator<'_> {
             && value.is_repeatable()
         {
             let made = self.rounded(name, &only[0], places);
-            // An integer stays one.
-            let scale = compose("min({}, 30 * ({}))", &[&made.scale(), &scale]);
+            let scale = compose("min({}, {})", &[&made.scale(), &scale]);
             let digits = operation(&made.as_digits(), 0, "at most", &scale, 0);
             return self.with_open_scale(digits, scale);
         }
@@ -117,10 +117,9 @@ impl Translator<'_> {
                 .rounded(name, &self.numeric(value), places)
                 .with_decimals(FREE);
         }
-        // MariaDB would pad a zero that has a sign, so a remainder is stored as in MySQL, which adds no places.
-        if value.is_remainder
-            && self.site.is_write
-            && value.scale() > 0
+        let is_stored_remainder = value.is_remainder && self.site.is_write && value.scale() > 0;
+        let adds_none = value.class == Class::Decimal && !self.is_in_definition();
+        if (adds_none || is_stored_remainder)
             && Self::known_places(places) > Some(value.scale().into())
         {
             let places = Typed::new(Sql::number(value.scale()), Class::Integer);

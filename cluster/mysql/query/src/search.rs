@@ -4,16 +4,16 @@
 //! relevance depends on how many rows of the table have each word, which a subquery counts once.
 
 use sqlparser::ast::{BinaryOperator, Expr, ObjectName, SearchModifier, Select, Value as Literal};
-use tidegate_mysql_functions::{errors, words};
+use tidegate_mysql_functions::{errors, from_myisam, words};
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::{Form, Table};
 use tidegate_mysql_schema::keys::KeyKind;
-use tidegate_mysql_schema::types::MysqlError;
+use tidegate_mysql_schema::types::{MysqlError, Parameter};
 use tidegate_sql::names;
 
 use super::lookups::conjuncts;
 use super::sql::{Joined, Sql, Trait, compose};
-use super::typed::{Origin, Typed};
+use super::typed::{Origin, Shape, Typed};
 use super::{Scoped, Translator, Within};
 
 /// A search of one table, in the terms of the engine's functions.
@@ -151,9 +151,15 @@ impl Translator<'_> {
             .definitions
             .stored(&table)
             .and_then(|table| mark_of(table, &columns));
+        let read = self.literal(wanted)?;
+        let wanted = match (&read.shape, wanted) {
+            (Shape::Given(given), _) if is_scan => self.bind(Parameter::MyIsamSearch(*given)),
+            (_, Literal::SingleQuotedString(text)) if is_scan => self.bind_text(&from_myisam(text)),
+            _ => read.text(),
+        };
         Ok(Search {
             table: Sql::table(&table, &alias).marked(Trait::Query),
-            wanted: self.literal(wanted)?.text(),
+            wanted,
             manner: mark.map_or(is_boolean.to_string(), |mark| {
                 format!("'{is_boolean} {mark}'")
             }),

@@ -501,7 +501,10 @@ impl Translator<'_> {
                     let (name, title) = self.name_of_item(select, at, expr);
                     self.spend(STRUCTURE + name.len())?;
                     titles.extend(title.map(|title| (outputs.len(), title)));
-                    outputs.push((name, self.expression(expr)?));
+                    let value = self.expression(expr)?;
+                    // MySQL's catalogue consists of views, whose columns keep their own names.
+                    let name = self.name_in_catalogue(expr).unwrap_or(name);
+                    outputs.push((name, value));
                 }
                 SelectItem::ExprWithAlias { expr, alias } => {
                     let output = (alias.value.clone(), self.expression(expr)?);

@@ -52,7 +52,8 @@ pub fn mentions(condition: Option<&Expr>, column: &str) -> bool {
     condition.is_some_and(|it| any_expression(it, &is_it))
 }
 
-fn column_name(expr: &Expr) -> Option<&Ident> {
+/// Returns the name of an expression that is a column, without its qualifiers.
+pub(super) fn column_name(expr: &Expr) -> Option<&Ident> {
     match expr {
         Expr::Identifier(name) => Some(name),
         Expr::CompoundIdentifier(parts) => parts.last(),

@@ -16,6 +16,7 @@ use super::lookups::conjuncts;
 use super::order::Sorted;
 use super::scope::GroupPlan;
 use super::sql::{Trait, compose};
+use super::ties::column_name;
 use super::typed::{Bond, Output, Shape, Typed};
 
 /// The most digits of a column.
@@ -142,11 +143,7 @@ impl Translator<'_> {
                 .find(|(column, value)| own(column) && is_fixed(value)),
             _ => None,
         });
-        let named = columns.filter_map(|(column, _)| match &**column {
-            Expr::Identifier(name) => Some(name),
-            Expr::CompoundIdentifier(parts) => parts.last(),
-            _ => None,
-        });
+        let named = columns.filter_map(|(column, _)| column_name(column));
         named.map(|name| name.value.as_str()).collect()
     }
 

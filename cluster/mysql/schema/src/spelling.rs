@@ -1,6 +1,7 @@
 //! Names and constants out of the parser's tree.
 
 use sqlparser::ast::{Expr, Ident, ObjectName, UnaryOperator, Value as Literal};
+use tidegate_sql::names;
 
 use super::types::MysqlError;
 
@@ -45,7 +46,15 @@ pub fn bare(name: &ObjectName) -> String {
     last.map(|ident| ident.value.clone()).unwrap_or_default()
 }
 
-/// The same, where there must be one.
+/// Returns the name of a table of `information_schema`, and nothing for another table.
+pub fn listed_name(name: &ObjectName) -> Option<String> {
+    let [database, _] = name.0.as_slice() else {
+        return None;
+    };
+    names::same(&database.as_ident()?.value, "information_schema").then(|| bare(name))
+}
+
+/// Returns the last part of a name, which must have one.
 pub fn last_name(name: &ObjectName) -> Result<String, MysqlError> {
     let last = bare(name);
     if last.is_empty() {

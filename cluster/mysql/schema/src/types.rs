@@ -7,8 +7,10 @@ use tidegate_mysql_functions::dates::Moment as Instant;
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::fit::Fit;
 use tidegate_mysql_functions::parse_date::Parsed;
-use tidegate_mysql_functions::read_date;
-use tidegate_mysql_functions::time_arguments::{compared_moment, compared_time};
+use tidegate_mysql_functions::time_arguments::{
+    compared_in_write, compared_moment, compared_time, is_comparable_date,
+};
+use tidegate_mysql_functions::{from_myisam, read_date};
 use tidegate_sql::statement_options::StatementOptions;
 use tidegate_sql::value::Value;
 
@@ -104,10 +106,19 @@ pub enum Parameter {
     Given(usize),
     /// The same as the number that its text begins with.
     Number(usize),
-    /// The same as a day, or with so many digits behind the second.
-    Moment(usize, Option<u8>),
-    /// The number 1, or error 1525 if the n-th parameter is no date.
-    IsDate(usize),
+    /// The same in the form of the dates with which it is compared.
+    Moment {
+        /// The parameter.
+        given: usize,
+        /// The digits behind the second, which a day lacks.
+        digits: Option<u8>,
+        /// In a write, the modes that forbid zeros in a date.
+        zero_modes: Option<u8>,
+    },
+    /// The number 1, or error 1525 if the n-th parameter is no date under these modes.
+    IsDate(usize, u8),
+    /// The n-th, which is a boolean search of MyISAM, in InnoDB's syntax.
+    MyIsamSearch(usize),
     /// The n-th as a time of day.
     Span(usize),
     /// The same, made fit for the column that it goes into.
@@ -455,18 +466,25 @@ impl Parameter {
         Ok(match self {
             Self::Given(n) => of(n),
             Self::Number(n) => numeric(&of(n)),
-            Self::Moment(n, digits) => as_moment(of(n), *digits),
-            Self::IsDate(n) => match of(n) {
-                value @ Value::Text(_) if read_date::compared(&value).is_none() => {
+            Self::Moment {
+                given,
+                digits,
+                zero_modes,
+            } => as_moment(of(given), *digits, *zero_modes),
+            Self::IsDate(n, zero_modes) => match of(n) {
+                value if !is_comparable_date(&value, *zero_modes) => {
                     let given = value.as_text().unwrap_or_default();
                     let message = format!("Incorrect DATETIME value: '{given:.128}'");
                     return Err(MysqlError::of(errors::WRONG_VALUE, message));
                 }
                 _ => Value::Integer(1),
             },
+            Self::MyIsamSearch(n) => {
+                convert::text(&of(n)).map_or(Value::Null, |it| from_myisam(&it).into())
+            }
             Self::Span(n) => match of(n) {
                 Value::Null => Value::Null,
-                value => Value::Text(compared_time(&value)),
+                value => as_time(&value),
             },
             Self::Fitted(n, fit) => fit
                 .apply_to_double(of(n))
@@ -507,12 +525,25 @@ impl Parameter {
 
 /// A value that is compared with days or moments, in the form that they are stored in. What is none counts as
 /// the zero date.
-fn as_moment(value: Value, digits: Option<u8>) -> Value {
+fn as_moment(value: Value, digits: Option<u8>, zero_modes: Option<u8>) -> Value {
     if value == Value::Null {
         return value;
     }
-    let moment = compared_moment(&value);
+    let moment = match zero_modes {
+        Some(modes) => compared_in_write(&value, modes),
+        None => compared_moment(&value),
+    };
     Value::Text(moment.comparable(digits.map(usize::from)))
+}
+
+/// Returns a value that is compared with times. MySQL compares a string that is no time as a string, so it equals none.
+fn as_time(value: &Value) -> Value {
+    let time = compared_time(value);
+    match value.as_text().filter(|_| read_date::span(value).is_none()) {
+        Some(text) if text < "0" => Value::Integer(i64::MIN / 2),
+        Some(_) => Value::Integer(i64::MAX / 2),
+        None => Value::Text(time),
+    }
 }
 
 /// A random one (version 4).

@@ -29,7 +29,7 @@ pub enum Rank {
 }
 
 /// The collation of a string as MySQL names it.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, PartialEq)]
 pub struct Derivation {
     /// How readily it yields.
     pub rank: Rank,

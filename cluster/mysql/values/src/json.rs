@@ -72,6 +72,19 @@ impl Typed {
         compose(template, &[&self.operand()])
     }
 
+    /// Returns the value as a document prints it: a datetime or a time has six digits behind the second.
+    pub fn with_microseconds(&self) -> Self {
+        let template = match self.family() {
+            Family::Moment => "mysql_moment({}, 6)",
+            Family::Time => "mysql_time_format({}, '%H:%i:%s.%f')",
+            _ => return self.clone(),
+        };
+        Self {
+            sql: compose(template, &[&self.sql]),
+            ..self.clone()
+        }
+    }
+
     /// The two arguments by which a function takes it into a document.
     pub fn marked(&self) -> Sql {
         let (value, mut mark) = self.with_mark();
@@ -115,8 +128,9 @@ impl Typed {
                 return compose("mysql_json_quote({})", &[&self.opaque()]);
             }
             Family::Date | Family::Bit | Family::Members => "mysql_json_quote({})",
-            Family::Moment => "mysql_json_quote(mysql_moment({}, 6))",
-            Family::Time => "mysql_json_quote(mysql_time_format({}, '%H:%i:%s.%f'))",
+            Family::Moment | Family::Time => {
+                return compose("mysql_json_quote({})", &[&self.with_microseconds().sql]);
+            }
             _ => return value,
         };
         compose(template, &[&value])

@@ -14,7 +14,7 @@ use sqlparser::ast::{
 };
 use sqlparser::tokenizer::{Token, TokenWithSpan};
 use tidegate_mysql_schema::ddl::{self, Clause, Ddl};
-use tidegate_mysql_schema::spelling::bare;
+use tidegate_mysql_schema::spelling::{bare, listed_name};
 use tidegate_mysql_schema::types::{Modes, MysqlError};
 use tidegate_mysql_schema::{limits, parsing};
 
@@ -26,6 +26,8 @@ use crate::session_commands::SessionCommand;
 pub struct Uses {
     /// The tables and views that it names.
     pub tables: BTreeSet<String>,
+    /// One of those is outside `information_schema`.
+    pub names_stored_table: bool,
     /// The aliases of those and of its derived tables.
     pub aliases: BTreeSet<String>,
     /// The tables that a write joins, the first being its target, or the existing ones that a definition changes.
@@ -158,6 +160,7 @@ impl Uses {
     pub fn add(&mut self, other: Self) {
         self.tables.extend(other.tables);
         self.functions.extend(other.functions);
+        self.names_stored_table |= other.names_stored_table;
         self.writes |= other.writes;
         self.locking = self.locking.or(other.locking);
     }
@@ -291,6 +294,7 @@ impl Visitor for Walk {
         if !is_dual {
             (self.uses.targets).extend(self.is_in_join.then(|| bare(name)));
             self.uses.tables.insert(bare(name));
+            self.uses.names_stored_table |= listed_name(name).is_none();
             self.uses.reads_tables |= self.depth > 0;
         }
         ControlFlow::Continue(())

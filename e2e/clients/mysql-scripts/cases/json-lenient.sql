@@ -11,6 +11,7 @@ SELECT JSON_SET(d, '$.a', 1), JSON_SET(n, '$[last]', 1), JSON_INSERT(n, '$[last]
 => '1.10' | '1' | '[7, 1]' | '"a"'
 SELECT JSON_ARRAY_APPEND(n, '$', TIME '10:00:00'), JSON_ARRAY_APPEND(n, '$.a', 1), JSON_MERGE_PATCH(j, d) FROM t
 => '[7, "10:00:00"]' | NULL | '1.10'
+=! '[7, "10:00:00.000000"]' | NULL | '1.10'
 SELECT JSON_CONTAINS('7', n, '$'), JSON_CONTAINS(j, n, '$.none'), JSON_SET(_binary'{}', '$.a', _binary'é') FROM t
 => '1' | '0' | '{"a": "é"}'
 ALTER TABLE t ADD bits BIT(8) DEFAULT 49

@@ -70,7 +70,7 @@ INSERT INTO r (a) SELECT SUM(q) FROM (SELECT d / 128 AS q FROM t) AS quotients
 SELECT * FROM r
 => '0' | '-0.000000' | '-0.35714286'
 => '-0.019531250' | NULL | NULL
-=! '0.000' | '0.00' | '-0.35714286'
+=! '0.000' | '0.00' | '-0.357143'
 =! '-0.019531250' | NULL | NULL
 UPDATE t SET e = CASE WHEN '' THEN m ELSE m END
 => error 1292

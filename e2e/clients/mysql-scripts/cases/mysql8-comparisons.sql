@@ -54,3 +54,34 @@ SELECT CASE JSON_EXTRACT(v, '$') WHEN 'null' THEN NULL WHEN true THEN true ELSE 
 => '0'
 => '1'
 => NULL
+-- A string that is no time equals none.
+CREATE TABLE clock (id INT PRIMARY KEY, t TIME, at DATETIME, price DECIMAL(10, 1))
+=> ok
+INSERT INTO clock VALUES (1, '00:00:00', '2024-01-02 03:04:05', 1.5)
+=> 1 affected
+DELETE FROM clock WHERE t = ''
+=> 0 affected
+SELECT t = 'x', t > '', t < 'x' FROM clock
+=> '0' | '1' | '1'
+-- ROUND adds no places to a DECIMAL, and a time in a document has six digits.
+SELECT ROUND(price, 3), TRUNCATE(price * 2, 2), ROUND(1 / 3, 6), ROUND(price, 0) FROM clock
+=> '1.5' | '3.0' | '0.3333' | '2'
+SELECT JSON_ARRAY(t, at), JSON_OBJECT('a', at), JSON_SET('{}', '$.a', t), at MEMBER OF (JSON_ARRAY(at)) FROM clock
+=> '["00:00:00.000000", "2024-01-02 03:04:05.000000"]' | '{"a": "2024-01-02 03:04:05.000000"}' | '{"a": "00:00:00.000000"}' | '1'
+SELECT JSON_ARRAYAGG(at), JSON_OBJECTAGG(id, t) FROM clock
+=> '["2024-01-02 03:04:05.000000"]' | '{"1": "00:00:00.000000"}'
+-- A pattern that ignores case takes `ß` for `ss`.
+SELECT 'Grosse' REGEXP 'Große', 'Große' REGEXP 'GROSSE', 'Große' REGEXP 'gros+e', 'ss' REGEXP '^[ß]$', REGEXP_LIKE('ss', 'ß', 'c')
+=> '1' | '1' | '0' | '0' | '0'
+-- The catalogue lists its own views, and names its columns in upper case.
+[named] connect names
+=> ok
+[named] SELECT table_name, t.table_type FROM information_schema.tables t WHERE table_schema = 'information_schema' AND LOWER(table_name) = 'check_constraints'
+=> ["TABLE_NAME", "TABLE_TYPE"]
+=> 'CHECK_CONSTRAINTS' | 'SYSTEM VIEW'
+[named] SELECT * FROM (SELECT column_name, table_name AS t FROM information_schema.columns WHERE table_schema = DATABASE()) x WHERE t = 'clock' ORDER BY 1
+=> ["COLUMN_NAME", "t"]
+=> 'at' | 'clock'
+=> 'id' | 'clock'
+=> 'price' | 'clock'
+=> 't' | 'clock'

@@ -7,6 +7,7 @@ INSERT INTO t VALUES (1, '2024-01-01 10:00:00', '2024-01-01', '10:00:00', 'x', 0
 => 1 affected
 SELECT id FROM t WHERE at > 'x' AND tm > 'x' AND d > s
 => '1'
+=! no rows
 UPDATE t SET n = 1 WHERE at > s
 => error 1292
 UPDATE t SET n = 1 WHERE at > CONCAT('x', 'y')

@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, HashMap};
 use std::fmt::Write;
 
-use super::{Manner, mentioned, rarity, with_search};
+use super::{Manner, has_room, mentioned, rarity, with_search};
 use crate::convert::{integer, number, text};
 use crate::value::Value;
 use crate::words::Word;
@@ -30,7 +30,7 @@ pub(crate) const FUNCTIONS: &[Function] = &[
 /// Returns how often a row has each word. The arguments are a manner and the row's texts.
 fn frequencies(args: &[Value]) -> BTreeMap<String, u32> {
     let (folding, mut counts) = (Manner::of(&args[0]).folding, BTreeMap::new());
-    for text in args[1..].iter().filter_map(text) {
+    for text in args[1..].iter().filter_map(text).filter(|it| has_room(it)) {
         for word in folding.words(&text).filter(Word::is_known) {
             *counts.entry(word.identity()).or_default() += 1;
         }

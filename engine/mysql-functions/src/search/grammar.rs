@@ -123,6 +123,39 @@ fn tokens(mut rest: &str) -> Tokens<'_> {
     all.into_iter().peekable()
 }
 
+/// Spells a boolean search of MyISAM as one of InnoDB. MyISAM has no syntax errors, and takes a sign for one only
+/// at the beginning of a term: `north-east` asks for either word.
+pub fn from_myisam(wanted: &str) -> String {
+    let is_letter = |c: char| c.is_alphanumeric() || c == '_';
+    let (mut made, mut rest, mut depth) = (String::new(), wanted, 0);
+    let mut begins_term = true;
+    while let Some(first) = rest.chars().next() {
+        rest = &rest[first.len_utf8()..];
+        let is_sign = Sign::of(first).is_some();
+        let has_operand = rest.starts_with(|c| is_letter(c) || c == '"' || c == '(');
+        match first {
+            '"' => {
+                let (inner, after) = rest.split_once('"').unwrap_or((rest, ""));
+                made += &format!("\"{}\"", inner.replace('\n', " "));
+                rest = after;
+            }
+            '(' => {
+                depth += 1;
+                made.push(first);
+            }
+            ')' if depth > 0 => {
+                depth -= 1;
+                made.push(first);
+            }
+            '*' if made.ends_with(is_letter) => made += "* ",
+            _ if is_letter(first) || (is_sign && begins_term && has_operand) => made.push(first),
+            _ => made.push(' '),
+        }
+        begins_term = matches!(first, ' ' | '(') || (is_sign && begins_term);
+    }
+    made + &")".repeat(depth)
+}
+
 /// Reads a search in boolean mode. Returns `None` for a syntax error.
 pub(super) fn with_operators(wanted: &str, folding: Folding) -> Option<Vec<Term>> {
     let mut tokens = tokens(wanted);

@@ -270,7 +270,12 @@ fn constant(parameter: &Parameter, given: &[Value]) -> Option<String> {
     use Parameter as P;
     if !matches!(
         parameter,
-        P::Given(_) | P::Number(_) | P::Moment(..) | P::Span(_) | P::Value(_)
+        P::Given(_)
+            | P::Number(_)
+            | P::Moment { .. }
+            | P::Span(_)
+            | P::MyIsamSearch(_)
+            | P::Value(_)
     ) {
         return None;
     }

@@ -16,7 +16,7 @@ mod programs;
 pub mod query_plan;
 pub mod schema;
 pub mod show;
-mod tables;
+pub mod tables;
 
 use tidegate_mysql_functions::json::quote;
 use tidegate_sql::names;

@@ -94,6 +94,14 @@ pub fn all<'t>(database: &str, tables: impl Iterator<Item = &'t Table>) -> Listi
     listing
 }
 
+/// Returns the rows of `information_schema.TABLES` for the views of that schema itself.
+pub fn of_catalogue() -> impl Iterator<Item = Vec<Value>> {
+    description::entries("table").map(|(name, _)| {
+        let head = ["def", "information_schema", name, "SYSTEM VIEW"].map(Value::from);
+        [head.to_vec(), vec![Value::Null; 16], vec!["".into()]].concat()
+    })
+}
+
 fn table_type(table: &Table) -> &'static str {
     if table.is_view { "VIEW" } else { "BASE TABLE" }
 }
