@@ -1,4 +1,4 @@
-"""Requires each case of warmed_plans.py to give all the answers of MariaDB, or all those of MySQL 8. See README.md."""
+"""Requires each case of warmed_plans.py to give the answers of MySQL 8.4. See README.md."""
 
 import sys
 from collections import Counter
@@ -8,7 +8,7 @@ from itertools import zip_longest
 from conversions import Case
 from harness.cases import require_compared
 from harness.copies import checked_pair
-from harness.mysql import MYSQL8, MySql8, mariadb
+from harness.mysql import mysql8
 from harness.sizes import repeat, seeds, sized
 from scripts import Clients
 from warmed_plans import case
@@ -16,6 +16,8 @@ from warmed_plans import case
 Answers = list[list[str]]
 # The copies are checked in about so many cases, before their table is dropped.
 CHECKS = 2
+# These warnings say that MySQL deprecates a form, or that its BETWEEN does not compare documents. They tell nothing of rows.
+ADVICE = {"'Warning' '1287'", "'Warning' '1681'", "'Warning' '1235'"}
 
 
 def answer(clients: Clients, line: str) -> list[str]:
@@ -26,7 +28,7 @@ def answer(clients: Clients, line: str) -> list[str]:
         return found
     if not clients.open["main"]._result.warning_count:  # type: ignore[attr-defined]
         return found
-    return found + sorted({" ".join(it.split(" | ")[:2]) for it in clients.answer("SHOW WARNINGS")})
+    return found + sorted({" ".join(it.split(" | ")[:2]) for it in clients.answer("SHOW WARNINGS")} - ADVICE)
 
 
 def answers(port: int, cases: list[Case], check: Callable[[], object] = lambda: None) -> list[Answers]:
@@ -48,30 +50,21 @@ def difference(lines: list[str], ours: Answers, theirs: Answers) -> str:
 
 
 def main() -> int:
-    if not MYSQL8.exists():
-        print("MySQL 8.4 is not installed: run .ci/install")
-        return 77
     chosen = seeds(1, sized(50, 100, 1000))
     print(repeat(chosen[0]))
     cases = [case(seed) for seed in chosen]
-    with mariadb() as first:
-        maria = answers(first.mysql_port, cases)
-    with MySql8() as second:
-        second.admit_app()
-        mysql = answers(second.mysql_port, cases)
+    with mysql8() as reference:
+        expected = answers(reference.mysql_port, cases)
     counts: Counter[str] = Counter()
     with checked_pair() as copies:
         for node in copies:
             found = answers(node.mysql_port, cases, copies.check_nodes)
-            for (name, lines), ours, *theirs in zip(cases, found, maria, mysql, strict=True):
-                if ours in theirs:
-                    counts["compared" if ours == theirs[0] else "excused"] += 1
-                else:
-                    counts.update(["compared", "wrong"])
-                    print(f"AssertionError: [{name}] differs on the {node.name}")
-                    print(f"  MariaDB: {difference(lines, ours, theirs[0])}")
-                    print(f"  MySQL: {difference(lines, ours, theirs[1])}", flush=True)
-    require_compared(counts, skipped_percent_max=0, excused_percent_max=4)
+            for (name, lines), ours, theirs in zip(cases, found, expected, strict=True):
+                counts["compared"] += 1
+                if ours != theirs:
+                    counts["wrong"] += 1
+                    print(f"AssertionError: [{name}] differs on the {node.name}: {difference(lines, ours, theirs)}")
+    require_compared(counts, skipped_percent_max=0, excused_percent_max=0)
     return 1 if counts["wrong"] else 0
 
 

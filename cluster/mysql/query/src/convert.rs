@@ -372,6 +372,18 @@ impl Translator<'_> {
                 Shape::Given(given) => {
                     compose("mysql_as_number({})", &[&self.bind(Parameter::Span(given))])
                 }
+                // A number that is no time and no datetime is compared as a number. A strict write refuses it.
+                _ if value.class.is_number()
+                    && value.is_repeatable()
+                    && !value.may_be_digits()
+                    && !self.site.refuses_words
+                    && !self.is_in_definition() =>
+                {
+                    compose(
+                        "iif({n} BETWEEN -1e10 AND 1e10, {n}, mysql_as_number(mysql_time({}, {})))",
+                        &[&value.number(), &readable, &COMPARED],
+                    )
+                }
                 _ if !self.site.is_in_schema => compose(
                     "mysql_as_number(mysql_time({}, {}))",
                     &[&readable, &COMPARED],

@@ -9,7 +9,8 @@ use tidegate_sql::names;
 
 use super::derivation::Derivation;
 use super::lookups::Lookups;
-use super::scope::{Field, Scope, Source};
+use super::naming::operand;
+use super::scope::{Field, Naming, Scope, Source};
 use super::sizes::MEASURED;
 use super::ties::column_name;
 use super::value_type::Type;
@@ -26,6 +27,17 @@ impl Translator<'_> {
         let Some(table) = listed_name(name) else {
             return Ok(None);
         };
+        let (sql, mut fields) = self.catalogue_table(&table, alias)?;
+        let keeps_names = schema::is_view(&table) && self.scope().naming != Naming::Stored;
+        fields.iter_mut().for_each(|it| it.keeps_name = keeps_names);
+        Ok(Some((sql, fields)))
+    }
+
+    fn catalogue_table(
+        &mut self,
+        table: &str,
+        alias: &str,
+    ) -> Result<(String, Vec<Field>), MysqlError> {
         let all = self.context.definitions;
         let named = self
             .scope()
@@ -40,10 +52,10 @@ impl Translator<'_> {
             definitions: &definitions.with_views(views.filter_map(|it| current(it, self.context))),
             ..*self.context
         };
-        let listing = schema::table(&table, &context);
-        let mut listing = listing.ok_or_else(|| unknown_table("information_schema", &table))?;
+        let listing = schema::table(table, &context);
+        let mut listing = listing.ok_or_else(|| unknown_table("information_schema", table))?;
         if table.eq_ignore_ascii_case("PROCESSLIST") {
-            return Ok(Some(self.listed_as(&listing, ProcessList::PARAMETER)));
+            return Ok(self.listed_as(&listing, ProcessList::PARAMETER));
         }
         let gathered = self.statement.lookups.and_then(|it| it.gathered.as_ref());
         let gathered = gathered.and_then(|it| it.get(&table.to_ascii_uppercase()));
@@ -57,11 +69,11 @@ impl Translator<'_> {
             listing.rows.extend(tables::of_catalogue());
         }
         if gathered.is_some() {
-            return Ok(Some(self.listed(&listing)));
+            return Ok(self.listed(&listing));
         }
         let demand = self.scope().sizes.clone();
         if listing.has_sizes() && demand.is_none() {
-            return Ok(Some(self.listed_with_sizes(listing)));
+            return Ok(self.listed_with_sizes(listing));
         }
         let (sql, mut fields) = self.listed(&listing);
         for field in fields
@@ -70,15 +82,15 @@ impl Translator<'_> {
         {
             field.demand.clone_from(&demand);
         }
-        Ok(Some((sql, fields)))
+        Ok((sql, fields))
     }
 
-    /// Returns the name of the column of `information_schema` that an item of a select list is, also through a subquery.
-    pub(super) fn name_in_catalogue(&self, item: &Expr) -> Option<String> {
-        let (written, catalogue) = (column_name(item)?, Derivation::of_catalogue());
+    /// Returns the declared name of the column that an item of a select list is, if results have that name. A view keeps
+    /// the names with which it was created.
+    pub(super) fn kept_name(&self, item: &Expr) -> Option<String> {
+        let written = column_name(operand(item)).filter(|_| self.query.view.is_none())?;
         let mut fields = self.sources().iter().flat_map(|it| &it.fields);
-        let is_it =
-            |it: &&Field| it.ty.derivation == catalogue && names::same(&it.name, &written.value);
+        let is_it = |it: &&Field| it.keeps_name && names::same(&it.name, &written.value);
         fields.find(is_it).map(|it| it.name.clone())
     }
 

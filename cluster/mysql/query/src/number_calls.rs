@@ -153,7 +153,7 @@ impl Translator<'_> {
                 self.in_range(Typed::new(call(""), Class::Integer), value.is_unsigned())
             }
             (Class::Decimal, _) if known.is_none() && !self.site.is_in_schema => {
-                let count = match places.is_constant() {
+                let count = match places.is_constant() && self.is_in_definition() {
                     true => places.count(),
                     false => compose("min({}, {})", &[&places.count(), &scale]),
                 };

@@ -61,9 +61,15 @@ impl Translator<'_> {
         }
         let (sql, bond) = match (left, right, operator) {
             ([a], [b], _) => {
+                // A quotient is compared with all its digits. A table's definition keeps the rule of its stored rows.
+                let is_stored = self.is_in_definition();
+                let compared = |side: &Typed, other| match is_stored || side.digits().is_none() {
+                    true => side.clone().rounded_beside(other),
+                    false => side.clone(),
+                };
                 let both = (
-                    self.read_beside(b, a.clone().rounded_beside(b))?,
-                    self.read_beside(a, b.clone().rounded_beside(a))?,
+                    self.read_beside(b, compared(a, b))?,
+                    self.read_beside(a, compared(b, a))?,
                 );
                 return self.compare(&both.0, operator, &both.1);
             }

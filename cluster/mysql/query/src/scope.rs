@@ -26,6 +26,8 @@ pub struct Field {
     pub merged: bool,
     /// `*` omits the column.
     pub is_invisible: bool,
+    /// A result names it as it is declared, and not as the query writes it.
+    pub keeps_name: bool,
     /// See [`Typed::is_deferred`].
     pub is_deferred: bool,
     /// See [`Typed::gives_digits`].
@@ -203,6 +205,7 @@ impl Field {
             origin: None,
             decoding: None,
             merged: false,
+            keeps_name: false,
             is_invisible: false,
             is_deferred: false,
             gives_digits: false,

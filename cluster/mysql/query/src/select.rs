@@ -502,9 +502,7 @@ impl Translator<'_> {
                     self.spend(STRUCTURE + name.len())?;
                     titles.extend(title.map(|title| (outputs.len(), title)));
                     let value = self.expression(expr)?;
-                    // MySQL's catalogue consists of views, whose columns keep their own names.
-                    let name = self.name_in_catalogue(expr).unwrap_or(name);
-                    outputs.push((name, value));
+                    outputs.push((self.kept_name(expr).unwrap_or(name), value));
                 }
                 SelectItem::ExprWithAlias { expr, alias } => {
                     let output = (alias.value.clone(), self.expression(expr)?);

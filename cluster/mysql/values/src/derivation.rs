@@ -29,7 +29,7 @@ pub enum Rank {
 }
 
 /// The collation of a string as MySQL names it.
-#[derive(Debug, Clone, Default, PartialEq)]
+#[derive(Debug, Clone, Default)]
 pub struct Derivation {
     /// How readily it yields.
     pub rank: Rank,

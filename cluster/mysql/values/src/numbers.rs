@@ -133,8 +133,7 @@ impl Typed {
         }
     }
 
-    /// As it is compared with another exact number: MariaDB drops the digits that a quotient does not print.
-    /// Its remainders can be a zero below zero, so beside one all digits count, as in MySQL.
+    /// Returns it without the digits that it does not print, if the other is an exact number and no remainder.
     pub fn rounded_beside(self, other: &Self) -> Self {
         let is_exact = matches!(other.class, Class::Integer | Class::Decimal);
         match self.form == Form::Decimal && is_exact && !other.is_remainder {

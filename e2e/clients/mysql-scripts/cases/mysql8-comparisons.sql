@@ -85,3 +85,14 @@ SELECT 'Grosse' REGEXP 'Große', 'Große' REGEXP 'GROSSE', 'Große' REGEXP 'gros
 => 'id' | 'clock'
 => 'price' | 'clock'
 => 't' | 'clock'
+[named] SELECT engine FROM information_schema.engines WHERE engine = 'InnoDB'
+=> ["engine"]
+=> 'InnoDB'
+-- A quotient is compared with all its digits.
+SELECT 2 / 3 >= 0.6667, 1 / 3 * 3 = 1, id / 3 > 0.3333, id / 4 = 0.25, price / 3 = 0.5, ROUND(price, 2 + 2) FROM clock
+=> '0' | '0' | '1' | '1' | '1' | '1.5'
+SELECT AVG(n) > 1.3333 FROM (SELECT 1 AS n UNION ALL SELECT 1 UNION ALL SELECT 2) x
+=> '1'
+-- A number that is no time equals none.
+SELECT t = 61, t <=> 999999999.51, t BETWEEN -999999999.5 AND 1, t < 20240305, t = 0 FROM clock
+=> '0' | '0' | '1' | '1' | '1'

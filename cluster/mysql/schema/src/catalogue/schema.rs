@@ -12,6 +12,22 @@ pub fn is_by_table(name: &str) -> bool {
     all.split(' ').any(|known| known.eq_ignore_ascii_case(name))
 }
 
+/// Returns true if MySQL has a view of this name, whose columns keep their upper case in a result. It fills the others as
+/// temporary tables.
+pub fn is_view(name: &str) -> bool {
+    let name = name.to_ascii_uppercase();
+    let filled = [
+        "ENGINES",
+        "OPTIMIZER_TRACE",
+        "PLUGINS",
+        "PROCESSLIST",
+        "PROFILING",
+    ];
+    !(filled.contains(&name.as_str())
+        || name.starts_with("INNODB_")
+        || name.ends_with("_PRIVILEGES"))
+}
+
 /// A table of `information_schema`, or `None` where there is no such one.
 pub fn table(name: &str, context: &Context<'_>) -> Option<Listing> {
     let (name, columns) =
