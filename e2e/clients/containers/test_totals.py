@@ -184,14 +184,14 @@ class Totals(unittest.TestCase):
         with MySql(self.node.mysql_port) as session:
             session.run("CREATE TABLE d (j JSON, s LONGTEXT) ENGINE = MyISAM")
             session.run("INSERT INTO d (s) VALUES (CONCAT('[', REPEAT('[1],', 1000000), '1]'))")
+            nested = "a TEXT PATH '$[0]', NESTED PATH '$[1][*]' COLUMNS (b INT PATH '$')"
             for statement in (
                 "SELECT JSON_VALID(s) FROM d",
                 "SELECT a FROM d, JSON_TABLE(s, '$[*]' COLUMNS (a INT PATH '$[0]')) x",
                 "UPDATE IGNORE d SET j = s",
                 f"INSERT IGNORE INTO d (j) VALUES ('[{'[1],' * 10**6}1]')",
                 "SELECT MATCH (s) AGAINST ('word' IN BOOLEAN MODE) FROM d",
-                f"SELECT COUNT(a) FROM JSON_TABLE('[\"{'x' * 10_000}\", [{'1,' * 6000}1]]', '$' COLUMNS"
-                " (a TEXT PATH '$[0]', NESTED PATH '$[1][*]' COLUMNS (b INT PATH '$'))) x",
+                f"""SELECT COUNT(a) FROM JSON_TABLE('["{'x' * 10_000}", [{'1,' * 6000}1]]', '$' COLUMNS ({nested})) x""",
             ):
                 with self.subTest(statement[:30]), self.assertRaises(SqlError) as refused:
                     session.run(statement)
