@@ -1,7 +1,7 @@
 //! Statements of ours, each with what a MariaDB 10.11 server answered, replayed on the engine.
 //!
 //! `answers.txt` holds them: `>` a statement, two blanks a row, `=` a count of rows, `!` an error's number.
-//! The timestamp of a zero date, and comparisons under the default collation, have MySQL 8's answers.
+//! The timestamp of a zero date, the places of ROUND, and comparisons under the default collation, have MySQL 8's answers.
 
 use tidegate_mysql_dialect::Modes;
 
