@@ -304,6 +304,7 @@ async fn a_majority_holds_each_write_as_the_members_change() -> Result<()> {
 
     // The read replica promises nothing, so it answers without a primary.
     let reader = (primary + 2) % 5;
+    cluster.nodes[reader].wait_ready(LIMIT).await?;
     tidegate_e2e::listed::wait_count(&mut cluster.nodes[reader], 1).await?;
     for node in (0..5).filter(|it| *it != reader) {
         cluster.nodes[node].kill()?;

@@ -49,7 +49,12 @@ impl RoleKeeper {
             )),
             (_, Some(why)) => Ok(self.without_files(&why)),
             (AdminCommand::Promote { accept, dry_run }, _) => self.promote(accept, dry_run).await,
-            (AdminCommand::Demote, _) => self.demote().await,
+            (AdminCommand::Demote, _) => {
+                let told = self.demote().await;
+                // The promotion that follows asks this node for its position.
+                self.await_follower().await;
+                told
+            }
             (AdminCommand::SwitchOver { to }, _) => self.switch_over(&to).await,
             (AdminCommand::TakeOver { from, seq }, _) => self.take_over_from(&from, seq).await,
         };
