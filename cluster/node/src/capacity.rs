@@ -33,6 +33,9 @@ const MEMORY_PER_DATABASE: u64 = 32 << 20;
 
 /// An idle connection takes about this much.
 const CONNECTION_BYTES: usize = 32 << 10;
+/// A client can send this much before the node has read anything. The kernel charges the node for it, and cannot be told
+/// to take less without slowing long links.
+const WINDOW_BYTES: usize = 64 << 10;
 /// Every connection has a buffer for a head, a body or a packet of this size.
 pub const BUFFERED_BYTES: usize = 8 << 10;
 
@@ -67,7 +70,10 @@ impl Descriptor {
             CONNECTIONS.fetch_add(1, Ordering::Relaxed),
             Self { _memory },
         );
-        (others < connections_max()).then_some(taken)
+        // All connections may send at the same time, so their windows must fit half of the memory.
+        let windows =
+            tidegate_engine::memory::limit().map_or(usize::MAX, |it| it / 2 / WINDOW_BYTES);
+        (others < connections_max().min(windows)).then_some(taken)
     }
 }
 

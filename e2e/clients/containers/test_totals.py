@@ -154,7 +154,8 @@ class Totals(unittest.TestCase):
         wait_for("the last connection to be closed", lambda: last.poll(0))
 
     def test_long_packets_on_open_connections_are_refused(self) -> None:
-        links = []
+        # A MySQL session outlasts the logins, which an idle HTTP connection need not.
+        session, links = self.enterContext(MySql(self.node.mysql_port)), []
         with suppress(SqlError):
             while len(links) < 990:
                 links.append(self.enterContext(MySql(self.node.mysql_port)).connection._sock)
@@ -162,7 +163,7 @@ class Totals(unittest.TestCase):
         for link in links:
             with suppress(BrokenPipeError, ConnectionResetError):
                 link.sendall(struct.pack("<I", 65_000) + b"\x03SELECT 1 -- " + b"x" * 64_000)
-        self.assertEqual(self.client.run("SELECT 1"), [(1,)])
+        self.assertEqual(session.run("SELECT 1"), [(1,)])
 
     def test_large_writes_of_a_crowd_are_never_told_that_they_cannot_fit(self) -> None:
         def write(_: int) -> str:
