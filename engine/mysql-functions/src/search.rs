@@ -146,8 +146,15 @@ fn with_search(args: &[Value], run: impl FnOnce(&[Term], &[Vec<Word<'_>>]) -> Va
             Some(known) => last.insert(known),
             None => last.insert(Search::read(wanted.into_owned(), manner)?),
         };
-        let words = |text| manner.folding.words_for(text, &search.folded);
-        let texts = Vec::from_iter(texts.iter().map(AsRef::as_ref).map(words));
+        let texts =
+            Vec::from_iter(
+                texts
+                    .iter()
+                    .map(|text| match search.seeks && text.is_ascii() {
+                        true => manner.folding.words_beginning(text, &search.folded),
+                        false => manner.folding.words_for(text, &search.folded),
+                    }),
+            );
         Ok(run(&search.terms, &texts))
     })
 }
@@ -159,6 +166,8 @@ struct Search {
     terms: Vec<Term>,
     /// All words of the terms.
     folded: Vec<String>,
+    /// The other words of a row do not matter, and these are plain enough to be sought in its bytes.
+    seeks: bool,
 }
 
 impl Search {
@@ -169,14 +178,23 @@ impl Search {
             false => plain(&text, manner.folding),
         };
         let words = mentioned(&terms, &|_| true).into_iter();
-        let folded = words.map(|(word, _)| word.folded().to_owned()).collect();
+        let folded = Vec::from_iter(words.map(|(word, _)| word.folded().to_owned()));
         Ok(Self {
+            seeks: !needs_places(&terms) && manner.folding.can_seek(&folded),
             text,
             manner,
             terms,
             folded,
         })
     }
+}
+
+fn needs_places(terms: &[Term]) -> bool {
+    terms.iter().any(|(_, wanted)| match wanted {
+        Wanted::Word(_) | Wanted::Beginning(_) => false,
+        Wanted::Phrase(_) | Wanted::Near(..) => true,
+        Wanted::Group(terms) => needs_places(terms),
+    })
 }
 
 thread_local! {

@@ -16,6 +16,9 @@ pub const BINARY: &str = "binary";
 /// Shorter words are not found, nor are longer ones.
 const CHARS: std::ops::RangeInclusive<usize> = 3..=84;
 
+/// For more words, splitting a text once is faster than seeking each.
+const SOUGHT_MAX: usize = 12;
+
 /// Words that are not found either.
 const EVERYWHERE: [&str; 36] = [
     "a", "about", "an", "are", "as", "at", "be", "by", "com", "de", "en", "for", "from", "how",
@@ -69,6 +72,35 @@ impl Folding {
         written_words(text).map(word).collect()
     }
 
+    /// Returns true if [`Self::words_beginning`] finds each word of an ASCII text that can equal one of these.
+    pub(crate) fn can_seek(self, sought: &[String]) -> bool {
+        let is_plain = |word: &String| word.bytes().all(|byte| byte.is_ascii_lowercase());
+        sought.len() <= SOUGHT_MAX
+            && sought.iter().all(is_plain)
+            && !matches!(self, Self::Collation(it) if !it.folds_plain_letters())
+    }
+
+    /// Returns the words of an ASCII text that begin with one of these, without looking at the others.
+    pub(crate) fn words_beginning<'t>(self, text: &'t str, sought: &[String]) -> Vec<Word<'t>> {
+        let bytes = text.as_bytes();
+        let is_inner = |byte: &u8| byte.is_ascii_alphanumeric() || *byte == b'_';
+        let mut starts = Vec::new();
+        for word in sought.iter().map(String::as_bytes) {
+            let Some(&first) = word.first() else { continue };
+            let places = memchr::memchr2_iter(first, first.to_ascii_uppercase(), bytes);
+            starts.extend(places.filter(|&at| {
+                !bytes[..at].last().is_some_and(is_inner)
+                    && (bytes[at..].get(..word.len()))
+                        .is_some_and(|it| it.eq_ignore_ascii_case(word))
+            }));
+        }
+        starts.sort_unstable();
+        starts.dedup();
+        let word_at = |at: usize| written_words(&text[at..]).next();
+        let words = starts.into_iter().filter_map(word_at);
+        words.map(|written| self.word(written)).collect()
+    }
+
     pub(crate) fn word(self, written: &str) -> Word<'_> {
         let folded = match self {
             Self::Collation(collation) => collation.folded(written),
@@ -116,8 +148,12 @@ impl Word<'_> {
 
     /// True when it can be found.
     pub(crate) fn is_known(&self) -> bool {
-        let small = self.written.to_lowercase();
-        CHARS.contains(&small.chars().count()) && !EVERYWHERE.contains(&small.as_str())
+        let is_small = |byte: u8| byte.is_ascii() && !byte.is_ascii_uppercase();
+        let small = match self.written.bytes().all(is_small) {
+            true => Cow::Borrowed(&*self.written),
+            false => Cow::Owned(self.written.to_lowercase()),
+        };
+        CHARS.contains(&small.chars().count()) && !EVERYWHERE.contains(&&*small)
     }
 
     pub(crate) fn has_known_length(&self) -> bool {
@@ -171,4 +207,26 @@ pub fn tokens(value: &Value, mark: &str) -> String {
     let text = text(value).unwrap_or_default();
     let known = Folding::of_mark(mark).words(&text).filter(Word::is_known);
     Vec::from_iter(known.flat_map(|word| word.tokens())).join(" ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn seeking_finds_the_words_that_splitting_finds() {
+        let text = "Wall-wall _wall wall_2 2wall w_all WALLS,stonewall wal\nwall";
+        let sought = ["wall", "wal", "all"].map(String::from);
+        for folding in [
+            Folding::Case,
+            Folding::Nothing,
+            Folding::Collation(Collation::DEFAULT),
+        ] {
+            assert!(folding.can_seek(&sought));
+            let is_sought = |it: &Word<'_>| sought.iter().any(|word| it.folded.starts_with(word));
+            let split = Vec::from_iter(folding.words(text).filter(is_sought));
+            assert_eq!(split.len(), 6);
+            assert_eq!(folding.words_beginning(text, &sought), split);
+        }
+    }
 }
