@@ -154,7 +154,7 @@ const COMPILE_OPTIONS: &str = "sqlite_compileoption_get sqlite_compileoption_use
 const MYSQL: &str = "\
     mysql_add mysql_add_to_date mysql_addtime mysql_aes_decrypt mysql_aes_encrypt mysql_as_number \
     mysql_as_year mysql_ascii mysql_assign mysql_bin_to_uuid mysql_bit_count mysql_bits mysql_broken \
-    mysql_cast_length mysql_char mysql_compress mysql_concat_ws mysql_conv mysql_convert_tz \
+    mysql_byte_bits mysql_cast_length mysql_char mysql_compress mysql_concat_ws mysql_conv mysql_convert_tz \
     mysql_cot mysql_crc32 mysql_cut mysql_date mysql_date_format mysql_datediff mysql_day \
     mysql_dayname mysql_dayofweek mysql_dayofyear mysql_decimal mysql_decimal_cast \
     mysql_decimal_minus mysql_decimal_number mysql_decimal_plus mysql_decimal_sum \

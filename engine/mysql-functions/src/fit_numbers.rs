@@ -155,7 +155,7 @@ impl Fit {
             (ColumnLimit::Decimal(size, scale, signed), Value::Real(real)) => {
                 self.fixed(Exact::of_double(real), *size, *scale, *signed)
             }
-            (ColumnLimit::Bits(most), Value::Real(real)) if real < 0.0 => {
+            (ColumnLimit::Bits(most), Value::Real(real)) if real < i64::MAX as f64 => {
                 self.bits(&Value::Integer(real as i64), *most)
             }
             (ColumnLimit::Bits(most), Value::Real(real)) => self.whole(real as i128, 0, *most),
@@ -176,7 +176,12 @@ impl Fit {
         let begins = given
             .trim_start()
             .starts_with(|c: char| c.is_ascii_digit() || c == '-');
-        if begins {
+        let is_truncated = match kind {
+            "decimal" => begins && !self.strict,
+            "double" | "float" => true,
+            _ => begins,
+        };
+        if is_truncated {
             return self.truncated(number);
         }
         self.misfit_value(kind, value, || number)
@@ -231,7 +236,10 @@ impl Fit {
     pub(super) fn bits(&self, value: &Value, most: i64) -> Result<Value, Misfit> {
         let number = match value {
             Value::Integer(number) => i128::from(number.cast_unsigned()),
-            Value::Real(_) => return self.integer(value, 0, most),
+            Value::Real(real) if *real < 0.0 || real.abs() >= WHOLE_DOUBLE_MAX => {
+                return self.integer(value, 0, most);
+            }
+            Value::Real(real) => real.round() as i128,
             other if let Some(number) = wide::unsigned_of_blob(other) => i128::from(number),
             other => {
                 let bytes = bytes(other).unwrap_or_default();

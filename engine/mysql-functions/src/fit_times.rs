@@ -1,6 +1,6 @@
 //! What columns of dates and times store for a value.
 
-use super::dates::{Moment, SECOND_US, is_in_time_range, nearest_span, print_span};
+use super::dates::{Moment, SECOND_US, SPAN_MAX, is_in_time_range, nearest_span, print_span};
 use super::fit::{ColumnLimit, Fit, Misfit};
 use super::read_date::{self, Clock};
 use crate::value::Value;
@@ -9,6 +9,10 @@ impl Fit {
     /// Halves of the last digit go away from zero.
     pub(super) fn time(&self, value: &Value, digits: u32) -> Result<Value, Misfit> {
         let (clock, is_whole) = read_date::clock(value).unwrap_or((Clock::Span(0), false));
+        if clock.is_number_of_day(value) {
+            let longest = || Value::Text(print_span(SPAN_MAX, digits as usize));
+            return self.misfit_value("time", value, longest);
+        }
         let is_noted = match clock {
             Clock::Day(read) => !read.moment.is_zero_date(),
             Clock::Span(_) => read_date::has_disputed_fraction(value),
@@ -38,7 +42,10 @@ impl Fit {
             Some(digits) => moment.rounded(digits).whole(digits),
             None => moment.date(),
         };
-        let read = read_date::moment(value);
+        let read = read_date::moment(value).map(|read| read_date::Read {
+            is_whole: read.is_whole && !read_date::loses_fraction(value, read),
+            ..read
+        });
         let fits = |read: &read_date::Read| {
             let moment = read.moment;
             let has_zero = moment.month == 0 || moment.day == 0;
@@ -54,7 +61,7 @@ impl Fit {
             }
             Some(read) if fits(&read) => {
                 let loses_time = digits.is_none() && read.moment.time_micros() >= SECOND_US;
-                if loses_time || read_date::loses_fraction(value, read) {
+                if loses_time {
                     self.note_truncated();
                 }
                 Ok(Value::Text(print(read.moment)))

@@ -128,7 +128,7 @@ fn compound(amount: &str, sizes: &[i64]) -> Option<i64> {
         .filter(|c| *c != ' ')
         .take_while(|c| *c == '-');
     match numbers.next() {
-        Some(_) => None,
+        Some(_) => overflow("date_add_interval"),
         None => Some(if signs.count() % 2 == 1 { -sum } else { sum }),
     }
 }

@@ -12,6 +12,7 @@
 
 mod addresses;
 mod binary;
+mod byte_bits;
 mod charsets;
 mod ciphers;
 mod code_pages;
@@ -91,6 +92,7 @@ pub fn all() -> impl Iterator<Item = &'static Function> {
         intervals::FUNCTIONS,
         texts::FUNCTIONS,
         addresses::FUNCTIONS,
+        byte_bits::FUNCTIONS,
         charsets::FUNCTIONS,
         lists::FUNCTIONS,
         locales::FUNCTIONS,

@@ -276,6 +276,11 @@ impl Clock {
         }
     }
 
+    /// Returns true if it was read from a number such as 20240601, which has no time.
+    pub fn is_number_of_day(self, value: &Value) -> bool {
+        matches!(self, Self::Day(read) if !read.has_time) && number_parts(value).is_some()
+    }
+
     pub fn span(self) -> i64 {
         match self {
             Self::Span(micros) => micros,

@@ -131,6 +131,14 @@ impl Digits {
 
     /// An argument that is a TIME, or a day with its time.
     pub fn clock(self, value: &Value) -> Option<Clock> {
+        match self.clock_or_day(value)? {
+            clock if clock.is_number_of_day(value) => incorrect("time", value),
+            clock => Some(clock),
+        }
+    }
+
+    /// The same, or the number of a day.
+    pub fn clock_or_day(self, value: &Value) -> Option<Clock> {
         let (clock, is_whole) = read_date::clock(value).or_else(|| incorrect("time", value))?;
         if !is_whole || !is_in_time_range(clock.span()) {
             warn_truncated("time", &text(value)?);

@@ -8,8 +8,7 @@ use super::{Function, Outcome, errors, function, read_date, unless_null, warning
 use crate::value::Value;
 
 pub(super) const FUNCTIONS: &[Function] = &[
-    // mysql_expect_time(value, is_day): the value, or an error if a comparison would warn of it. Only a replica of
-    // 0.5.0 calls it.
+    // mysql_expect_time(value, is_day): the value, or an error if a comparison would warn of it.
     function("mysql_expect_time", (2, 2), |a| unless_null(a, expect)),
     // mysql_json_time(document, is_day): the string in it, if that is such a value. With 1 and not 2, a day
     // can also be a number, or have zeros.

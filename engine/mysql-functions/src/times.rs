@@ -116,15 +116,18 @@ fn micros_of(moment: Moment) -> i64 {
 
 fn timediff(args: &[Value]) -> Option<String> {
     let digits = Digits::of(args.get(2));
-    Some(
-        digits.time(match (digits.clock(&args[0])?, digits.clock(&args[1])?) {
+    Some(digits.time(
+        match (
+            digits.clock_or_day(&args[0])?,
+            digits.clock_or_day(&args[1])?,
+        ) {
             (Clock::Span(a), Clock::Span(b)) => a - b,
             (Clock::Day(a), Clock::Day(b)) if a.has_time == b.has_time => {
                 micros_of(a.moment) - micros_of(b.moment)
             }
             _ => return None,
-        }),
-    )
+        },
+    ))
 }
 
 fn addtime(args: &[Value], sign: i64) -> Option<String> {
@@ -132,7 +135,7 @@ fn addtime(args: &[Value], sign: i64) -> Option<String> {
     // Only a replica of an earlier release sends a day without digits, and means its midnight.
     let start = match args.len() == 2 && is_written_as_day(&args[0]) {
         true => Clock::Day(date(&args[0])?),
-        false => digits.clock(&args[0])?,
+        false => digits.clock_or_day(&args[0])?,
     };
     let added = read_date::duration(&args[1])
         .filter(|(span, _)| span.abs() < CALENDAR_US && !is_written_as_day(&args[1]))

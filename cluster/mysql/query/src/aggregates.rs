@@ -140,6 +140,11 @@ impl Translator<'_> {
                     Class::Json,
                 )
             }
+            "bit_and" | "bit_or" | "bit_xor" if self.has_byte_bits(&arg) => {
+                return Err(MysqlError::unsupported(
+                    "BIT_AND, BIT_OR or BIT_XOR of binary strings (CAST digits to UNSIGNED)",
+                ));
+            }
             "bit_and" | "bit_or" | "bit_xor" => Self::bits_of_all(name, &arg, &of),
             _ => self.spread(name, &arg, &of),
         };

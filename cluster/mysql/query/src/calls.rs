@@ -161,7 +161,7 @@ impl Translator<'_> {
 
     pub(super) fn plain_call(&mut self, name: &str, args: &[Typed]) -> Result<Typed, MysqlError> {
         if let Some(made) = self.string_call(name, args)? {
-            return Ok(made.over(args));
+            return Ok(self.with_bad_input(name, args, made).over(args));
         }
         let made = match (name, args) {
             ("concat", [_, ..]) => concatenated(args),
@@ -211,7 +211,10 @@ impl Translator<'_> {
             }
             _ if let Some(typed) = self.json_call(name, args)? => typed,
             _ if let Some(typed) = self.other_call(name, args)? => typed,
-            _ => self.by_table(name, args)?,
+            _ => {
+                let made = self.by_table(name, args)?;
+                self.with_bad_input(name, args, made)
+            }
         };
         Ok(made.over(args))
     }

@@ -104,10 +104,12 @@ impl Translator<'_> {
                         && value.class.is_time()
                         && self.time_digits(value) > 0 =>
                 {
-                    // MySQL stores only the first part of some computed times, so these are cut as in MariaDB.
+                    // Generated columns hold some computed times without their fraction.
                     let whole = match (purpose, &value.shape) {
                         (Purpose::Store, Shape::Made)
-                            if !value.is_rounded && !value.sql.has(Trait::HexNumber) =>
+                            if self.is_in_definition()
+                                && !value.is_rounded
+                                && !value.sql.has(Trait::HexNumber) =>
                         {
                             value.whole_number()
                         }
@@ -252,7 +254,10 @@ impl Translator<'_> {
         let is_plain =
             value.class == Class::Integer && !value.may_be_digits() && !to.may_be_digits();
         if to.class == Class::Integer && !is_plain && !self.site.is_in_schema {
+            // A negative number keeps its 64 bits. In a definition a fraction becomes 0.
+            let wraps = to.is_unsigned() && !self.is_in_definition();
             let number = match value.class {
+                Class::Double if wraps => compose("mysql_wide({}, 0)", &[&value.whole_number()]),
                 Class::Time | Class::Moment => {
                     compose("CAST({} AS INTEGER)", &[&value.time_digits()])
                 }
@@ -262,7 +267,8 @@ impl Translator<'_> {
                 "mysql_wide_cast({}, {})",
                 &[
                     &number,
-                    &(u8::from(to.is_unsigned()) + 2 * u8::from(value.class == Class::Decimal)),
+                    &(u8::from(to.is_unsigned())
+                        + 2 * u8::from(value.class == Class::Decimal && !wraps)),
                 ],
             );
         }

@@ -30,6 +30,19 @@ impl Translator<'_> {
         }
     }
 
+    /// The same, where a string that is `0000-00-00` is no date if `sql_mode` forbids it.
+    pub(super) fn unless_zero_date(&mut self, value: &Typed) -> Sql {
+        let date = self.date_argument(value);
+        let is_checked = value.is_string()
+            && !value.holds_time
+            && self.context.modes.no_zero_date
+            && !self.is_in_definition();
+        match is_checked {
+            true => compose("mysql_moment({}, 6, {})", &[&date, &NO_ZERO_DATE]),
+            false => date,
+        }
+    }
+
     /// In a date, the point of `'10:11:12.5'` stands before the hour.
     pub(super) fn reads_as_date(&self, value: &Typed) {
         if let (Shape::Given(at), Some(lookups)) = (&value.shape, self.statement.lookups) {
@@ -130,9 +143,9 @@ impl Translator<'_> {
         }
     }
 
-    /// Only MySQL counts with `x'…'`, so the counts beside one are read as it does.
+    /// Rounds the times among the counts of a call. A definition does so only beside `x'…'`.
     pub(super) fn counts_alike(&mut self, counts: &mut [Typed]) {
-        if counts.iter().any(|count| count.is_hex) {
+        if !self.is_in_definition() || counts.iter().any(|count| count.is_hex) {
             for count in counts {
                 *count = self.rounded_count(count);
             }

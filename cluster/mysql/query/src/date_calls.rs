@@ -3,6 +3,7 @@
 use Class::{Date, Decimal, Integer, Moment, Text, Time};
 use tidegate_mysql_functions::parse_date::Parsed;
 use tidegate_mysql_functions::read_date::COMPARED;
+use tidegate_mysql_functions::time_arguments::NO_ZERO_DATE;
 use tidegate_mysql_functions::zones::Zone;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::time_contents::Asked;
@@ -45,6 +46,16 @@ const PLAIN: &[(&str, &str, Class)] = &[
     ("year", "d", Integer),
     ("yearweek", "d", Integer),
     ("yearweek", "di", Integer),
+];
+
+/// These functions have a value for a date with zeros.
+const READ_ZEROS: [&str; 6] = [
+    "date_format",
+    "day",
+    "month",
+    "monthname",
+    "quarter",
+    "year",
 ];
 
 /// The others.
@@ -139,6 +150,7 @@ impl Translator<'_> {
             .find(|row| row.0 == name && row.1.len() == args.len());
         let (_, kinds, class) = row.ok_or_else(|| wrong_count(name))?;
         let parts = Vec::from_iter(kinds.chars().zip(args).map(|(kind, arg)| match kind {
+            'd' if READ_ZEROS.contains(&name) => self.unless_zero_date(arg),
             'd' => self.date_argument(arg),
             't' => self.time_argument(arg),
             'i' if name.ends_with("week") => super::string_calls::bits_of(arg),
@@ -333,6 +345,23 @@ impl Translator<'_> {
     fn unix_timestamp(&mut self, moment: &Typed) -> Typed {
         let args = match self.in_utc(&moment.sql).filter(|_| moment.is_day()) {
             Some(utc) => [utc, Sql::number(0)],
+            // What is no date gives 0.
+            None if !moment.class.is_time()
+                && moment.is_repeatable()
+                && !self.is_in_definition() =>
+            {
+                [
+                    compose(
+                        "coalesce(mysql_moment({}, 6, {}), 0 * length({}))",
+                        &[
+                            &self.date_argument(moment),
+                            &(self.zero_modes() & NO_ZERO_DATE),
+                            &moment.sql,
+                        ],
+                    ),
+                    self.zone_argument(),
+                ]
+            }
             None if moment.is_string() && self.zero_modes() > 0 && !self.site.is_in_schema => [
                 compose(
                     "mysql_moment({}, 6, {})",
@@ -345,9 +374,13 @@ impl Translator<'_> {
         self.in_seconds("unix", &args, moment)
     }
 
-    /// FROM_UNIXTIME. As in MariaDB, the whole seconds of a string or a double get no zeros, until its range ends.
+    /// FROM_UNIXTIME. A string or a double gives six digits, but in a definition only those that its value needs.
     fn local_time(&mut self, count: &Typed) -> Typed {
+        let has_six = (count.is_string() || count.class == Class::Double)
+            && !count.is_hex
+            && !self.is_in_definition();
         let digits = match self.time_digits(count) {
+            _ if has_six => 6,
             1.. if count.class != Decimal && !count.class.is_time() => AS_NEEDED,
             digits => digits,
         };
@@ -360,7 +393,7 @@ impl Translator<'_> {
         if count.sql.as_open_scale().is_some() {
             return self.timed_like("from_unix", &args, Moment, (&[count], 0));
         }
-        if (digits == AS_NEEDED || count.is_string()) && !self.site.is_in_schema {
+        if (digits == AS_NEEDED || count.is_string()) && !has_six && !self.site.is_in_schema {
             args.push(Sql::number(-1));
         }
         let mut made = self.timed("from_unix", &args, Moment, digits);

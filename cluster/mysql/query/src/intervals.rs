@@ -13,6 +13,7 @@ use super::date_arguments::seconds;
 use super::sql::compose;
 use super::string_calls::bits_of;
 use super::typed::Typed;
+use super::value_type::Type;
 
 /// Units of one part.
 const SIMPLE: [&str; 9] = [
@@ -104,10 +105,19 @@ impl Translator<'_> {
     }
 
     fn added(&mut self, day: &Typed, amount: &Typed, unit: &str, back: bool) -> Typed {
+        // A TIME that gains days is one of today.
+        let has_days = is_of_days(unit) || matches!(unit, "DAY_HOUR" | "DAY_MINUTE" | "DAY_SECOND");
+        if day.class == Class::Time && has_days && !self.is_in_definition() {
+            let mut today = Type::of(Class::Moment);
+            today.kind.decimals = day.kind.decimals;
+            let today = self.cast_value(day, today);
+            return self.added(&today, amount, unit, back);
+        }
         // A result that is a string has MySQL's form, and so needs its count.
         let has_mysqls_form = amount.class.is_time()
-            && !day.class.is_time()
-            && (!day.is_constant() || (1..6).contains(&self.time_digits(day)));
+            && (!self.is_in_definition()
+                || !day.class.is_time()
+                    && (!day.is_constant() || (1..6).contains(&self.time_digits(day))));
         let whole = match has_mysqls_form {
             true => self.rounded_count(amount),
             false => amount.clone(),

@@ -96,7 +96,7 @@ impl Translator<'_> {
     pub(super) fn for_document(&self, value: &Typed) -> Typed {
         match self.is_in_definition() {
             true => value.clone(),
-            false => value.with_microseconds(),
+            false => value.as_in_document(),
         }
     }
 
@@ -135,6 +135,10 @@ impl Translator<'_> {
             }
             ("json_object", _) => {
                 self.checked_object(compose("mysql_json_object({})", &[&pairs(args)?]), args)?
+            }
+            ("json_valid", [only]) if only.class.is_number() && !self.is_in_definition() => {
+                let sql = compose("CASE WHEN {} IS NOT NULL THEN 0 END", &[&only.operand()]);
+                return Ok(Some(Typed::new(sql, Class::Integer)));
             }
             ("json_valid", [only]) if only.family() == Family::Bit => {
                 return self

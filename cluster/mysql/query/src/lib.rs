@@ -11,7 +11,9 @@
 
 pub mod aggregates;
 mod arithmetic;
+mod bad_input;
 mod budget;
+mod byte_bits;
 mod call_table;
 mod calls;
 mod carried_sums;
@@ -92,6 +94,6 @@ pub use finding::any_expression;
 pub use listed::filtered;
 pub use lookups::{Gathered, Lookups, conjuncts};
 pub use site::{Scoped, Site, Within};
-pub use sizes::rows_of as estimated_rows;
+pub use sizes::{reads_sizes, rows_of as estimated_rows};
 pub use translator::{Fitter, Input, StatementState, Translator};
 pub use views::with_current_views;

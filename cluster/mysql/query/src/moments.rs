@@ -159,9 +159,12 @@ impl Translator<'_> {
             (right, left)
         };
         match other.shape {
-            Shape::Given(given) if is_lax && day.is_day() && other.is_string() => {
-                Some(self.bind(Parameter::IsDate(given, self.zero_modes())))
-            }
+            _ if !is_lax || !day.is_day() || !other.is_string() => None,
+            Shape::Given(given) => Some(self.bind(Parameter::IsDate(given, self.zero_modes()))),
+            _ if other.is_constant() && !other.sql.has(Trait::Query) => Some(compose(
+                "mysql_expect_time({}, 1) IS NOT x''",
+                &[&other.sql],
+            )),
             _ => None,
         }
     }

@@ -28,6 +28,10 @@ impl Translator<'_> {
             ("round", [a]) => self.rounded(name, a, &Typed::new(Sql::number(0), Class::Integer)),
             ("round" | "truncate", [a, places]) => self.rounded(name, a, places),
             ("mod", [a, b]) => self.arithmetic(a, &Op::Modulo, b),
+            ("bit_count", [a]) if self.has_byte_bits(a) => Typed::new(
+                compose("mysql_byte_bits({}, 'count', 0)", &[&a.blob()]),
+                Class::Integer,
+            ),
             ("bit_count", [a]) => Typed::new(
                 compose("mysql_bit_count({})", &[&numbers::whole(a)]),
                 Class::Integer,

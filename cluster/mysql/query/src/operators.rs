@@ -72,6 +72,7 @@ impl Translator<'_> {
             Op::Plus | Op::Minus | Op::Multiply | Op::Divide | Op::MyIntegerDivide | Op::Modulo => {
                 self.arithmetic(a, op, b)
             }
+            _ if let Some(bytes) = self.byte_operation(a, op, b) => bytes,
             _ if let Some(bits) = self.bit_operation(a, op, b) => bits,
             _ => other_operator(a, op, b)?,
         };
@@ -165,7 +166,11 @@ impl Translator<'_> {
                 Ok(made)
             }
             UnaryOperator::BitwiseNot if !self.site.is_in_schema => {
-                Ok(wide::complement(&self.expression(inner)?))
+                let inner = self.expression(inner)?;
+                Ok(match self.has_byte_bits(&inner) {
+                    true => super::byte_bits::of_bytes(&inner, "~", &Sql::number(0)),
+                    false => wide::complement(&inner),
+                })
             }
             UnaryOperator::Plus => self.expression(inner),
             _ => Err(MysqlError::unsupported("this operator")),

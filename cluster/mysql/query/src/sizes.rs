@@ -28,6 +28,10 @@ const COLUMNS_MAX: usize = 40;
 /// InnoDB's page, of which an empty table has one.
 const PAGE_BYTES: usize = 16_384;
 
+/// The query that measures tables begins with this text, and that of a next id with the second.
+const MEASURE: &str = "SELECT json_array(";
+const NEXT_ID: &str = "SELECT s.seq + 1 FROM sqlite_sequence AS s";
+
 /// The columns of `information_schema.TABLES` that only the engine knows.
 pub(super) const MEASURED: [&str; 4] = [
     "TABLE_ROWS",
@@ -96,9 +100,7 @@ impl Translator<'_> {
                 "AVG_ROW_LENGTH" => length.clone(),
                 "DATA_LENGTH" => format!("({rows} * {length} / {PAGE_BYTES} + 1) * {PAGE_BYTES}"),
                 "AUTO_INCREMENT" if has_sequences => {
-                    format!(
-                        "(SELECT s.seq + 1 FROM sqlite_sequence AS s WHERE s.name = \"_\".{name})"
-                    )
+                    format!("({NEXT_ID} WHERE s.name = \"_\".{name})")
                 }
                 _ => return names::quote(column),
             };
@@ -118,7 +120,7 @@ impl Translator<'_> {
                 let both = some
                     .iter()
                     .map(|table| format!("({}), ({})", rows_of(table), row_length_of(table)));
-                let sql = format!("SELECT json_array({})", Vec::from_iter(both).join(", "));
+                let sql = format!("{MEASURE}{})", Vec::from_iter(both).join(", "));
                 self.note_work(sql.len());
                 format!(
                     " WHEN {number} THEN {}",
@@ -133,6 +135,11 @@ impl Translator<'_> {
             )
         })
     }
+}
+
+/// Returns true for the SQL of a step that measures tables, or reads their next ids.
+pub fn reads_sizes(sql: &str) -> bool {
+    sql.starts_with(MEASURE) || sql.contains(NEXT_ID)
 }
 
 /// A query for the number of its rows.

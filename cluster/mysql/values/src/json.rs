@@ -72,9 +72,12 @@ impl Typed {
         compose(template, &[&self.operand()])
     }
 
-    /// Returns the value as a document prints it: a datetime or a time has six digits behind the second.
-    pub fn with_microseconds(&self) -> Self {
+    /// Returns the value as a document prints it: a datetime or a time has six digits behind the second, and a double a point.
+    pub fn as_in_document(&self) -> Self {
         let template = match self.family() {
+            Family::Double if self.sql.as_open_scale().is_none() => {
+                return Self::new(self.double_text(), Class::Json).over([self]);
+            }
             Family::Moment => "mysql_moment({}, 6)",
             Family::Time => "mysql_time_format({}, '%H:%i:%s.%f')",
             _ => return self.clone(),
@@ -129,7 +132,7 @@ impl Typed {
             }
             Family::Date | Family::Bit | Family::Members => "mysql_json_quote({})",
             Family::Moment | Family::Time => {
-                return compose("mysql_json_quote({})", &[&self.with_microseconds().sql]);
+                return compose("mysql_json_quote({})", &[&self.as_in_document().sql]);
             }
             _ => return value,
         };

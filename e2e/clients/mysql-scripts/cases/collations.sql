@@ -1,4 +1,4 @@
--- Written by collations.py.
+-- These cases have the form of those of collations.py, and include MariaDB's collations.
 
 CREATE TABLE w (id INT PRIMARY KEY, s VARCHAR(9), t CHAR(9), e ENUM('f', 'é', 'ef', 'жук'), KEY (s, t), KEY (e)) COLLATE utf8mb4_bin
 => ok

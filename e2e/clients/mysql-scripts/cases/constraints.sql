@@ -1,4 +1,4 @@
--- Written by constraints.py.
+-- These cases have the form of those of constraints.py, and include MariaDB's collations.
 
 CREATE TABLE c (id INT NOT NULL, s VARCHAR(9) NOT NULL, t TEXT, b VARBINARY(9), u INT UNSIGNED, w BIGINT UNSIGNED, n BIGINT, d DECIMAL(20,2), g VARCHAR(20) AS (CONCAT(t, s)) STORED, PRIMARY KEY (id), CONSTRAINT ck CHECK (s <> t), UNIQUE KEY k (s(3))) COLLATE utf8mb4_nopad_bin
 => ok

@@ -317,10 +317,13 @@ SET sql_mode = 'STRICT_ALL_TABLES'
 => ok
 INSERT INTO d (id, c17) VALUES (1, 20240305)
 => 1 affected
+=! error 1292
 SELECT c17 FROM d
 => '00:00:00.000'
+=! no rows
 DELETE FROM d
 => 1 affected
+=! 0 affected
 
 -- alter: CHAR(30) to INT
 SET sql_mode = ''
@@ -2622,7 +2625,7 @@ SELECT CAST(c6 AS TIME) FROM s ORDER BY id
 => '00:00:00'
 => NULL
 =! '00:00:03'
-=! '00:00:00'
+=! NULL
 =! '00:00:00'
 =! NULL
 

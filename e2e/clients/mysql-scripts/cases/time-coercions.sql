@@ -32,6 +32,7 @@ UPDATE t SET s = TIME(CONCAT('10', '.50')), n = COALESCE(m), m = 20240601123045.
 => 1 affected
 SELECT s, n, m FROM t
 => '00:00:10.50' | '20200229235959' | '2024-06-01 12:30:45.123456'
+=! '00:00:10.50' | '20200301000000' | '2024-06-01 12:30:45.123456'
 UPDATE t SET s = UNIX_TIMESTAMP(CONCAT('1970-01-01 00:00:10', '.50'))
 => 1 affected
 SELECT s FROM t
@@ -69,6 +70,7 @@ SET sql_mode = 'NO_ZERO_DATE'
 => ok
 SELECT UNIX_TIMESTAMP('0000-00-00')
 => NULL
+=! '0'
 -- As in MySQL 8, a document that is no date is stored as NULL.
 SET sql_mode = ''
 => ok

@@ -5,7 +5,10 @@ use tidegate_mysql_functions::errors;
 use tidegate_mysql_query::scope::Scope;
 use tidegate_mysql_query::sql::{Joined, Sql, Trait, compose};
 use tidegate_mysql_query::typed::Shape;
-use tidegate_mysql_schema::definition::{ColumnDefinition, Generated, Table, bare};
+use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::definition::{
+    ColumnDefinition, Generated, Table, bare, counts_case, pads,
+};
 use tidegate_mysql_schema::mark::called;
 use tidegate_mysql_schema::types::{MysqlError, Parameter};
 use tidegate_sql::names;
@@ -61,6 +64,9 @@ impl Writer<'_> {
             let mut alone = Writer::new(self.context, Input::NONE, site);
             let typed = alone.seeing(table, "t", |this| this.expression(&expression))?;
             let mark = typed.mark();
+            let unpadded = (typed.derivation.name.as_deref())
+                .filter(|name| counts_case(name) && !pads(name) && typed.class == Class::Text)
+                .map(str::to_owned);
             let output = (old.name.clone(), typed.shaped(Shape::Made));
             let made = alone.columns_of_result(&[output]).remove(0);
             let mut column = ColumnDefinition {
@@ -76,7 +82,8 @@ impl Writer<'_> {
             let like = table
                 .visible()
                 .find(|it| mark.is_some() && it.form.mark() == mark);
-            if let Some(name) = given.or(like.map(|it| table.collation_of(it).to_owned())) {
+            let like = like.map(|it| table.collation_of(it).to_owned());
+            if let Some(name) = given.or(like).or(unpadded) {
                 column.collation = column.collation.and(Some(name));
             }
             column.form = match column.kind.is_short_year() {

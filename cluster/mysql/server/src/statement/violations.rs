@@ -4,8 +4,10 @@ use tidegate_engine::{Value, names};
 use tidegate_mysql_dialect::{Action, Definitions, MysqlError, Outline, Step, Variant};
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::expect::UNEXPECTED;
+use tidegate_mysql_schema::definition::Form;
 use tidegate_mysql_schema::keys::ForeignKey;
 use tidegate_mysql_schema::{Write, violation};
+use tidegate_sql::forms::KEY_FUNCTION;
 
 use super::Execution;
 use crate::duplicate;
@@ -73,6 +75,46 @@ impl Execution<'_> {
         }
     }
 
+    /// Returns the refusal of a child whose parent only the collation finds. The engine does not see that parent.
+    async fn of_other_spelling(
+        &mut self,
+        write: &Write,
+        key: &ForeignKey,
+        tables: &Definitions,
+    ) -> Option<MysqlError> {
+        let (parent, given) = (tables.stored(&key.parent)?, values_of(write, key)?);
+        let (mut collated, mut plain) = (Vec::new(), Vec::new());
+        for (at, name) in (1..).zip(&key.parent_columns) {
+            let (form, column) = (parent.find(name)?.form, names::quote(name));
+            plain.push(format!("{column} = ?{at}"));
+            collated.push(match form {
+                Form::Collated(mark) => {
+                    format!("{KEY_FUNCTION}({column}, '{mark}') = mysql_key(?{at}, '{mark}')")
+                }
+                _ => format!("{column} = ?{at}"),
+            });
+        }
+        if collated == plain {
+            return None;
+        }
+        let sql = format!(
+            "SELECT max({}) FROM {} WHERE {}",
+            plain.join(" AND "),
+            names::quote(&parent.name),
+            collated.join(" AND ")
+        );
+        match self.transaction.query(self.session, &sql, given).await {
+            Ok(found) => (*found.rows.first()?.first()? == Value::Integer(0)).then(|| {
+                MysqlError::unsupported(&format!(
+                    "a value of the foreign key {} that differs from its parent in more than the case of ASCII \
+                     letters (spell it as {} does)",
+                    key.name, parent.name
+                ))
+            }),
+            Err(error) => ends_transaction(&error).then_some(error),
+        }
+    }
+
     /// Among several keys it looks for the parent of each, if the statement tells its values.
     async fn of_child(
         &mut self,
@@ -84,6 +126,11 @@ impl Execution<'_> {
         let database = self.session.server().config.database.clone();
         let mut keys = Vec::from_iter(&table.foreign_keys);
         keys.retain(|key| adds_rows || assigns_any(write, &key.columns));
+        for key in &keys {
+            if let Some(refusal) = self.of_other_spelling(write, key, tables).await {
+                return Some(refusal);
+            }
+        }
         if let [only] = keys[..] {
             return Some(only.lacks_parent(&database, &table.name));
         }
@@ -94,11 +141,7 @@ impl Execution<'_> {
                 .position(|it| it.begins_with(&key.columns))
         });
         for key in keys {
-            let given = key.columns.iter().map(|column| {
-                let (_, value) = (write.values.iter()).find(|it| names::same(&it.0, column))?;
-                (*value != Value::Null).then(|| value.clone())
-            });
-            let Some(given) = given.collect::<Option<Vec<_>>>() else {
+            let Some(given) = values_of(write, key) else {
                 continue;
             };
             let equal = (key.parent_columns.iter()).map(|it| format!("{} = ?", names::quote(it)));
@@ -122,4 +165,13 @@ impl Execution<'_> {
 fn assigns_any(write: &Write, columns: &[String]) -> bool {
     let is_assigned = |name: &String| write.assigned.iter().any(|it| names::same(it, name));
     columns.iter().any(is_assigned)
+}
+
+/// Returns the values that a write gives to the columns of a key, if it tells all and none is NULL.
+fn values_of(write: &Write, key: &ForeignKey) -> Option<Vec<Value>> {
+    let given = key.columns.iter().map(|column| {
+        let (_, value) = (write.values.iter()).find(|it| names::same(&it.0, column))?;
+        (*value != Value::Null).then(|| value.clone())
+    });
+    given.collect()
 }
