@@ -60,6 +60,16 @@ class Reads:
                     self.a.script(sizes, "INSERT INTO note VALUES (2)", sizes, balance(2), "COMMIT")
         self.assertEqual(self.b.value("SELECT COUNT(*) FROM note"), 8)
 
+    def test_the_sizes_that_a_writer_has_read_do_not_fail_its_commit(self):
+        self.b.run("CREATE TABLE job (id INT PRIMARY KEY AUTO_INCREMENT)")
+        self.addCleanup(self.b.run, "DROP TABLE job")
+        for sizes in "SHOW TABLE STATUS LIKE 'job'", "SELECT table_rows, auto_increment FROM information_schema.tables":
+            with self.subTest(sizes):
+                self.a.script("START TRANSACTION WITH CONSISTENT SNAPSHOT", "INSERT INTO note VALUES (1)", sizes)
+                self.b.run("INSERT INTO job VALUES ()")
+                self.a.run("COMMIT")
+        self.assertEqual(self.b.value("SELECT COUNT(*) FROM note"), 2)
+
     def test_a_consistent_snapshot_keeps_its_moment_after_a_write(self):
         self.a.run("START TRANSACTION WITH CONSISTENT SNAPSHOT")
         self.b.run(TRANSFER)

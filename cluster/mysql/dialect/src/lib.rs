@@ -26,7 +26,7 @@ use sqlparser::tokenizer::TokenWithSpan;
 use parsing::{parse, tokens};
 pub use surroundings::Surroundings;
 pub use survey::Survey;
-pub use tidegate_mysql_query::{Gathered, estimated_rows, scope::row_id};
+pub use tidegate_mysql_query::{Gathered, estimated_rows, reads_sizes, scope::row_id};
 use tidegate_mysql_query::{Input, filtered, with_current_views};
 pub use tidegate_mysql_query::{Lookups, Variant};
 pub use tidegate_mysql_schema::catalogue::processes::ProcessList;

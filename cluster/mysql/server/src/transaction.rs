@@ -112,6 +112,8 @@ pub(crate) struct Current {
     reading: Option<Reading>,
     /// It has begun to write at REPEATABLE READ, so the engine keeps its plain reads at one moment.
     checks_reads: bool,
+    /// It has begun to write after WITH CONSISTENT SNAPSHOT, so its COMMIT fails if a read has changed.
+    repeats_reads: bool,
     /// The engine does not know yet what it has read before that, in the snapshot of this position.
     earlier: Option<Box<(Reading, u64)>>,
 }
@@ -136,7 +138,7 @@ impl Transaction {
     fn note_begin(&mut self, session: &Session, kind: Begin, is_concurrent: bool) {
         let own = &mut self.current;
         (own.begun, own.is_concurrent) = (kind, is_concurrent);
-        (own.checks_reads, own.earlier) = (false, None);
+        (own.checks_reads, own.repeats_reads, own.earlier) = (false, false, None);
         self.note_new_snapshot(session);
     }
 

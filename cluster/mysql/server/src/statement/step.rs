@@ -2,7 +2,9 @@
 
 use tidegate_engine::statement_options::OnWarning;
 use tidegate_engine::{ResultSet, StatementOptions, Value};
-use tidegate_mysql_dialect::{Answers, Column, MysqlError, Outline, Place, Role, Step};
+use tidegate_mysql_dialect::{
+    Answers, Column, MysqlError, Outline, Place, Role, Step, reads_sizes,
+};
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::warnings::Warnings;
 use tidegate_mysql_wire::reply::Answer;
@@ -59,6 +61,18 @@ impl Execution<'_> {
                     Box::pin(self.in_rounds((sql, options, outline), values, now_us, read_at))
                         .await;
                 break (ran, early);
+            }
+            if outline.reads_no_table
+                && reads_sizes(sql)
+                && let Some(result) = Box::pin((self.transaction).read_sizes(
+                    self.session,
+                    sql,
+                    values.clone(),
+                    request,
+                ))
+                .await
+            {
+                break (Ok(result), early);
             }
             if self.transaction.reads_repeatably() && !outline.reads_no_table {
                 break (

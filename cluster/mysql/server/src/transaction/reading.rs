@@ -204,6 +204,7 @@ impl Transaction {
             return begun;
         }
         self.current.checks_reads = checks_reads;
+        self.current.repeats_reads = reading.isolation == Isolation::SerializableLocking;
         self.current.earlier =
             position.map(|position| Box::new((reading.into_earlier(), position)));
         Ok(())
@@ -224,6 +225,28 @@ impl Transaction {
     /// Returns whether the engine has to keep the plain reads at one moment.
     pub(crate) fn checks_reads(&self) -> bool {
         self.current.checks_reads && self.sees_commits()
+    }
+
+    /// Runs a read of the tables' sizes outside a transaction whose COMMIT would repeat it. Returns `None` in any other
+    /// transaction, and if this node cannot run it.
+    pub(crate) async fn read_sizes(
+        &mut self,
+        session: &Session,
+        sql: &str,
+        values: Vec<Value>,
+        request: Request<'_>,
+    ) -> Option<ResultSet> {
+        if !self.current.repeats_reads || !self.sees_commits() {
+            return None;
+        }
+        let request = Request {
+            may_stream: false,
+            ..request
+        };
+        let mut outside = Self::default();
+        let result = outside.execute(session, sql, values, request).await;
+        self.keep_result_memory(outside.take_result_memory());
+        result.ok()
     }
 
     pub(crate) fn has_earlier_reads(&self) -> bool {
