@@ -183,9 +183,11 @@ class Grammar:
         )
         into = f"INTO numbered VALUES {rows}"
         upsert = f"INSERT {into} ON DUPLICATE KEY UPDATE v = v + 1"
+        # If the trigger leaves NULL in `v`, MySQL's IGNORE stops at that row, and reports that it has stored none.
+        ignoring = f"INSERT IGNORE {into}".replace(", 2, NULL)", ", 2, 0)")
         return [
             "DO LAST_INSERT_ID(0)",
-            self.pick(f"INSERT {into}", f"INSERT IGNORE {into}", f"REPLACE {into}", upsert),
+            self.pick(f"INSERT {into}", ignoring, f"REPLACE {into}", upsert),
             "SELECT u, v, id = LAST_INSERT_ID() FROM numbered ORDER BY id",
         ]
 

@@ -4,21 +4,20 @@ import argparse
 import random
 from collections.abc import Iterator
 
-COLLATIONS = ["bin", "bin", "nopad_bin", "general_ci", "unicode_ci", "unicode_nopad_ci"]
+COLLATIONS = ["bin", "bin", "0900_bin", "general_ci", "unicode_ci", "0900_ai_ci", "0900_as_cs"]
 TEXTS = ["", " ", "e", "e ", "e  ", "E", "é", "É ", "e f", "ef", "e_", "f", "f ", "жук", "ЖУК "]
 MEMBERS = ["'f', 'e', 'G'", "'f', 'é', 'ef', 'жук'", "'ef', 'e_', 'E'"]
 RULES = [
     *["KEY (s)", "KEY (s, t)", "KEY (t), KEY (s(1))", "UNIQUE (s)", "UNIQUE (s(2))", "UNIQUE (t, s(2))", "x INT"],
     *["CHECK (s <> 'e')", "CHECK (s <> t)", "CHECK (s NOT IN ('', 'f'))"],
-    # MariaDB has no keys on expressions.
-    "/*M! g VARCHAR(9) AS (LEFT(s, 2)) STORED, UNIQUE (g) */ /*!80013 UNIQUE ((LEFT(s, 2))) */",
+    "UNIQUE ((LEFT(s, 2)))",
 ]
-# MariaDB would seek in an index that pads otherwise than the comparison.
-MATCHES = "SELECT GROUP_CONCAT(id ORDER BY id) FROM w /*M! USE INDEX () */ WHERE"
+# MySQL would seek in an index that pads otherwise than the comparison.
+MATCHES = "SELECT GROUP_CONCAT(id ORDER BY id) FROM w USE INDEX () WHERE"
 CONDITIONS = [
     *["{c} {sign} {a}", "{a} {sign} {c}", "{c} {sign} {d}", "{c} IN ({a}, {b})", "{c} NOT IN ({a}, {b})"],
     *["{c} BETWEEN {a} AND {b}", "{c} LIKE {prefix}", "{c} LIKE {a}", "CONCAT({c}, ' ') {sign} {a}", "s = BINARY {a}"],
-    *["{c} = {a} COLLATE utf8mb4_bin", "s = {a} COLLATE utf8mb4_nopad_bin", "(s, t) {sign} ({a}, {b})"],
+    *["{c} = {a} COLLATE utf8mb4_bin", "s = {a} COLLATE utf8mb4_0900_bin", "(s, t) {sign} ({a}, {b})"],
     *["NULLIF({c}, {a}) IS NULL", "STRCMP({c}, {a}) < 0", "CASE {c} WHEN {a} THEN 1 END", "LEAST(s, {a}) = s"],
 ]
 QUERIES = [
@@ -31,12 +30,13 @@ QUERIES = [
     "SELECT COUNT(*) FROM (SELECT {a} {set} SELECT s FROM w) d",
     "SELECT GROUP_CONCAT(id ORDER BY s{way}, id) FROM w",
     "SELECT id, RANK() OVER (ORDER BY s), COUNT(*) OVER (PARTITION BY s) FROM w ORDER BY id",
-    "SELECT COUNT(*) FROM w JOIN w v ON w.{c} {sign} v.{d}",
+    # MySQL would lose rows in a key on a prefix whose collation counts case.
+    "SELECT COUNT(*) FROM w USE INDEX () JOIN w v USE INDEX () ON w.{c} {sign} v.{d}",
     "SELECT COUNT(*) FROM (SELECT CONCAT(s, ' ') k FROM w LIMIT 99) d JOIN w ON k = {c}",
     "SELECT id FROM w WHERE {c} IN (SELECT {d} FROM w WHERE id < 5) ORDER BY id",
     "SELECT id FROM w WHERE s >= ALL (SELECT t FROM w WHERE id < 4) ORDER BY id",
-    # By its index alone, MariaDB would compare the numbers of an ENUM.
-    "SELECT id FROM w WHERE {c} = (SELECT {extreme}({c}) FROM w /*M! USE INDEX () */) ORDER BY id",
+    # By its index alone, MySQL would compare the numbers of an ENUM.
+    "SELECT id FROM w WHERE {c} = (SELECT {extreme}({c}) FROM w USE INDEX ()) ORDER BY id",
     "WITH RECURSIVE r (k) AS (SELECT s FROM w WHERE id < 4 UNION SELECT s FROM w, r WHERE t = k) SELECT SUM(1) FROM r",
 ]
 WRITES = [
@@ -71,8 +71,7 @@ def filled(draw: random.Random, form: str) -> str:
 
 
 def one_table(draw: random.Random, collation: str) -> Iterator[str]:
-    # MariaDB's index of a CHAR pads it under any collation.
-    kind = "VARCHAR" if "nopad" in collation else draw.choice(["CHAR", "VARCHAR"])
+    kind = draw.choice(["CHAR", "VARCHAR"])
     yield (
         f"CREATE TABLE w (id INT PRIMARY KEY, s VARCHAR(9), t {kind}(9), e ENUM({draw.choice(MEMBERS)}),"
         f" {draw.choice(RULES)}{draw.choice(['', ', KEY (e)'])}) COLLATE {collation}"

@@ -4,7 +4,7 @@ import argparse
 import random
 from collections.abc import Iterator
 
-COLLATIONS = ["utf8mb4_general_ci", "utf8mb4_unicode_ci", "utf8mb4_unicode_nopad_ci", "utf8mb4_nopad_bin"]
+COLLATIONS = [f"utf8mb4_{name}" for name in ("general_ci", "unicode_ci", "0900_ai_ci", "0900_bin")]
 TEXTS = ["''", "' '", "'e'", "'é'", "'É'", "'e '", "'abc1'", "'ABC2'", "'ábc'", "'ab'", "'ab x'", "'жук'", "'ЖУКИ'"]
 VALUES = {
     "s": TEXTS,
@@ -16,16 +16,18 @@ VALUES = {
     "d": ["0", "-1.5", "1234567890123456.01", "1234567890123456.02", "-1234567890123456.01"],
 }
 KEYS = ["s(1)", "s(3)", "t(2)", "b(2)", "s(2), u", "n, t(3)", "s(1), g", "t(1), b(1)", "g(2)"]
+# Where one of these overflows, MySQL calls it violated and IGNORE skips the row. Tidegate refuses the statement.
+OVERFLOWING = ["u - 5 < 100", "w - u >= 0", "n + 1 > n", "n * 2 <> 2", "ABS(n) > 0", "u + n <> 1", "w + 1 > 1"]
 CHECKS = [
     *["s <> 'é'", "s <> ''", "s IN ('e', 'abc', 'жук', 'ab')", "s < 'f'", "s <> t", "t BETWEEN 'a' AND 'É'"],
-    *["NULLIF(s, 'E') IS NOT NULL", "COALESCE(t, s) <> 'жук'", "CASE s WHEN 'e' THEN u > 0 ELSE 1 END"],
+    *["NULLIF(s, 'E') IS NOT NULL", "COALESCE(t, s) <> 'жук'", "CASE s WHEN 'e' THEN u > 0 ELSE 1 END = 1"],
     *["LENGTH(s) < 5", "CHAR_LENGTH(t) <> 3", "b <> x'ff00'", "b < 'é2'"],
-    *["u - 5 < 100", "w - u >= 0", "n + 1 > n", "n * 2 <> 2", "ABS(n) > 0", "u + n <> 1", "w + 1 > 1"],
+    *OVERFLOWING,
     *["w < 18446744073709551615", "w > n", "d <> 1234567890123456.01", "d < 1234567890123456.02", "d < w"],
 ]
 
 
-def write(draw: random.Random) -> str:
+def write(draw: random.Random, ignores: bool) -> str:
     def row() -> str:
         return f"({draw.randrange(12)}, {', '.join(draw.choice(values) for values in VALUES.values())})"
 
@@ -35,7 +37,7 @@ def write(draw: random.Random) -> str:
     update = f"c SET {change} WHERE id = {draw.randrange(12)}"
     forms = [f"INSERT {into}"] * 3 + [f"INSERT {into}, {row()}", f"REPLACE {into}", f"UPDATE {update}"]
     forms.append(f"INSERT {into} ON DUPLICATE KEY UPDATE {change}")
-    return draw.choice([*forms, f"INSERT IGNORE {into}, {row()}", f"UPDATE IGNORE {update}"])
+    return draw.choice(forms + [f"INSERT IGNORE {into}, {row()}", f"UPDATE IGNORE {update}"] * ignores)
 
 
 def case(draw: random.Random) -> Iterator[str]:
@@ -52,7 +54,7 @@ def case(draw: random.Random) -> Iterator[str]:
         f" {id_key}, {', '.join(rules)}) COLLATE {draw.choice(COLLATIONS)}"
     )
     for change in [f"ADD {later}", draw.choice(["FORCE", "MODIFY s VARCHAR(12) NOT NULL", "MODIFY u BIGINT"]), None]:
-        yield from (write(draw) for _ in range(6))
+        yield from (write(draw, check not in OVERFLOWING) for _ in range(6))
         yield f"ALTER TABLE c {change}" if change else "SELECT * FROM c ORDER BY id"
     yield "DROP TABLE c"
 

@@ -164,6 +164,12 @@ def is_refusal(answer: str, expected: str) -> bool:
     return answer in REFUSALS or (answer in ["error 1062", "error 1451"] and expected.startswith("error"))
 
 
+def is_equivalent(statement: str, answer: list[str], expected: list[str]) -> bool:
+    """MySQL calls a CHECK that overflows violated, and may not count the deletion of a row that REPLACE writes again."""
+    is_recount = statement.startswith("REPLACE") and (answer, expected) == (["2 affected"], ["1 affected"])
+    return is_recount or (answer, expected) == (["error 1690"], ["error 3819"])
+
+
 def run(path: Path, port: int, record: bool, copies: Copies | None = None) -> int:
     """Returns how many answers differ."""
     steps, clients, differences = read(path), Clients(port), 0
@@ -185,7 +191,7 @@ def run(path: Path, port: int, record: bool, copies: Copies | None = None) -> in
             step.recorded = answer
         elif answer != expected and text.endswith("/* or refused */") and is_refusal(answer[0], expected[0]):
             refused, is_skipping = refused + 1, True
-        elif answer != expected:
+        elif answer != expected and not (copies and is_equivalent(text, answer, expected)):
             differences += 1
             print(f"{path.name}:{step.line}: {text}\n  expected {expected}\n  got      {answer} {clients.last_error}")
     clients.close()

@@ -1,4 +1,4 @@
-"""Compares generated calls of MySQL's functions with MariaDB and MySQL 8. See README.md."""
+"""Compares generated calls of MySQL's functions with MySQL 8. See README.md."""
 
 import argparse
 import dataclasses
@@ -12,31 +12,28 @@ from harness.sizes import first_seed, repeat
 
 from .calls import PLACES, Answer, Call, Difference, Row
 from .client import Client
-from .excuses import excuse
+from .excuses import EXCUSABLE, excuse
 from .families import FAMILIES, calls_of, rows_of
-from .judge import AS_MARIADB, FAILURES, LACKS_FORM, is_given, verdict
+from .judge import FAILURES, is_given, reference, verdict
 from .recorded import record
 
 
 def compare(call: Call, place: str, row: Row, clients: list[Client]) -> Difference | None:
     ours, mysql = clients[0].answer(call, place), clients[2].answer(call, place)
     released = clients[3] if ours.error and len(clients) > 3 else None
-    is_mysqls = verdict(call, place, ours, [mysql]) == "same"
-    if is_mysqls and not released:
+    if verdict(call, place, ours, mysql) == "same":
         return None
     mariadb = clients[1].answer(call, place)
-    kind = verdict(call, place, ours, [mariadb, mysql])
-    if kind == "same" and not is_mysqls and mysql.error not in LACKS_FORM:
-        kind = AS_MARIADB
-    has_value = not (mariadb.error and mysql.error)
-    if released and has_value and is_given(call, released.answer(call, place), [mariadb, mysql]):
+    theirs = reference(ours, mysql, mariadb)
+    kind = verdict(call, place, ours, theirs)
+    if released and is_given(call, released.answer(call, place), theirs):
         kind = "regressed"
     read = {name: row[name] for name in call.columns()}
     return None if kind == "same" else Difference(call, place, kind, read, ours, mariadb, mysql)
 
 
 def shown(answer: Answer) -> str:
-    return f"error {answer.error}" if answer.error else f"{answer.value!r:.90}" + " warns" * answer.warns
+    return f"error {answer.error}" if answer.error else f"{answer.value!r:.90}" + ("", " notes", " warns")[answer.warns]
 
 
 def run(options: argparse.Namespace) -> Counter[str]:
@@ -48,10 +45,10 @@ def run(options: argparse.Namespace) -> Counter[str]:
         rows = rows_of(seed)
         for client in clients:
             client.load(rows)
-        for family, call in calls_of(seed, options.family, options.form):
+        for call in calls_of(seed, options.family, options.form):
             for place in PLACES:
                 found = compare(call, place, rows[0], clients)
-                reason = found and found.verdict not in ("regressed", AS_MARIADB) and excuse(family, found)
+                reason = found and found.verdict in EXCUSABLE and excuse(found)
                 counts[f"excused: {reason}" if reason else found.verdict if found else "same"] += 1
                 if not found or reason:
                     continue
@@ -59,7 +56,7 @@ def run(options: argparse.Namespace) -> Counter[str]:
                     print(json.dumps({"seed": seed, **dataclasses.asdict(found)}), file=options.log, flush=True)
                 reported[call.form] += 1
                 is_failure = found.verdict in FAILURES
-                if is_failure or (found.verdict != AS_MARIADB and reported[call.form] <= options.reports):
+                if is_failure or reported[call.form] <= options.reports:
                     print("AssertionError: " * is_failure, end="")
                     print(f"{found.verdict} in {repeat(seed)}, {place}: {call.statement(place)} {found.row or ''}")
                     print(f"    here {shown(found.ours)}; MariaDB {shown(found.mariadb)}; MySQL {shown(found.mysql)}")
@@ -94,7 +91,6 @@ def main() -> int:
         excused = sum(number for kind, number in counts.items() if kind.startswith("excused"))
         cases = {"compared": counts["same"], "skipped": counts["refused"], "excused": excused}
         require_compared(cases, skipped_percent_max=5, excused_percent_max=5)
-        assert counts[AS_MARIADB] <= 0.08 * counts.total(), f"{counts[AS_MARIADB]} answers are only MariaDB's"
     return 0
 
 

@@ -11,12 +11,16 @@ PLACES = ("select", "strict", "lax")
 Row = dict[str, str]
 
 
+# An answer has no warning, only notes and notices of deprecation, or a warning about a value.
+SILENT, NOTED, WARNED = range(3)
+
+
 class Answer(NamedTuple):
     """The number of an error, or else a value as the text protocol sends it."""
 
     error: int
     value: str | None
-    warns: bool
+    warns: int
 
 
 @dataclass

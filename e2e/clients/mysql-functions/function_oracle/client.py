@@ -2,11 +2,13 @@
 
 import pymysql
 
-from .calls import Answer, Call, Row
+from .calls import NOTED, SILENT, WARNED, Answer, Call, Row
 from .values import COLUMNS, TARGETS
 
 STRICT = "STRICT_TRANS_TABLES,NO_ZERO_IN_DATE,NO_ZERO_DATE,ERROR_FOR_DIVISION_BY_ZERO"
 MODES = {"select": STRICT, "strict": STRICT, "lax": "ERROR_FOR_DIVISION_BY_ZERO"}
+# MySQL raises these for a form that it will remove: a function, a character set, or a separator in a date.
+DEPRECATIONS = (1287, 1681, 4095, 4096)
 
 
 class Client:
@@ -59,11 +61,16 @@ class Client:
         except pymysql.MySQLError as error:
             if 2000 <= error.args[0] < 3000:
                 raise RuntimeError(f"the connection was lost at: {call.statement(place)}") from error
-            return Answer(error.args[0], None, False)
-        warns = vars(cursor)["warning_count"] > 0
+            return Answer(error.args[0], None, SILENT)
         if call.form[0] == "?":
-            return Answer(0, None, False)
+            return Answer(0, None, SILENT)
+        rows, warns = cursor.fetchall(), SILENT
+        if vars(cursor)["warning_count"]:
+            cursor.execute("SHOW WARNINGS")
+            is_grave = any(level != b"Note" and int(code) not in DEPRECATIONS for level, code, _ in cursor.fetchall())
+            warns = WARNED if is_grave else NOTED
         if place != "select":
             cursor.execute(f"SELECT {call.target} FROM {'a' if call.is_update else 'w'}")
-        value = cursor.fetchall()[0][0]
+            rows = cursor.fetchall()
+        value = rows[0][0]
         return Answer(0, None if value is None else value.decode(errors="backslashreplace"), warns)

@@ -3,7 +3,6 @@
 import re
 from collections.abc import Iterator
 from random import Random
-from types import ModuleType
 
 from .calls import Call, Row, make_call
 from .forms import dates, documents, numbers, others, queries, strings
@@ -24,9 +23,9 @@ def rows_of(seed: int) -> list[Row]:
     return [random_row(random) for _ in range(4)]
 
 
-def calls_of(seed: int, family: str | None = None, pattern: str = "") -> Iterator[tuple[ModuleType, Call]]:
+def calls_of(seed: int, family: str | None = None, pattern: str = "") -> Iterator[Call]:
     """One for each form. A call does not depend on which others are selected."""
     for module in [FAMILIES[family]] if family else FAMILIES.values():
         for form in module.FORMS:
             if re.search(pattern, form):
-                yield module, make_call(form, module.POOLS, Random(f"{seed} {form}"))
+                yield make_call(form, module.POOLS, Random(f"{seed} {form}"))

@@ -1,11 +1,6 @@
 """Dates and times."""
 
-import re
-
-from ..calls import Difference
 from ..values import listed
-
-WITHOUT_MONTH = r"'\d+[-:]00[-:][\d.]+'|0(\.\d+)?(e0)?|[\d.]+e-\d+"
 
 FORMS = listed("""
     DATE({date}); TIMESTAMP({date}); YEAR({date}); MONTH({date}); DAY({date}); DAYOFMONTH({date}); QUARTER({date})
@@ -56,16 +51,3 @@ POOLS: dict[str, list[str]] = {
         '%Y-%m-%d'; '%Y-%m-%d %H:%i:%s'; '%T.%f'; '%W %D %M %y'; '%X-%V %j'; '%r'
     """),
 }
-
-
-def excuse(found: Difference) -> str | None:
-    is_decided = "NULL" in (*found.call.arguments, *found.row.values()) or (
-        " IN " in found.call.form and found.mariadb.value in ("1", "1.00000000", "00:00:01.000000")
-    )
-    is_extra = found.ours.error in (1292, 3156) or (found.verdict == "warning" and found.ours.warns)
-    if is_decided and is_extra and len(found.call.arguments) > 1:
-        return "whether an argument is read once another has decided the result is open"
-    values = [*found.call.arguments, *found.row.values()]
-    if found.call.sql.startswith("EXTRACT(WEEK ") and any(re.fullmatch(WITHOUT_MONTH, value) for value in values):
-        return "both servers count the week of month 0 below zero, where their WEEK() is NULL"
-    return None

@@ -1,9 +1,5 @@
 """JSON."""
 
-import json
-import re
-
-from ..calls import Difference
 from ..values import listed
 
 FORMS = listed("""
@@ -40,24 +36,3 @@ POOLS: dict[str, list[str]] = {
     "returned": listed("SIGNED; UNSIGNED; DECIMAL(4,1); DECIMAL(30,2); DOUBLE; CHAR; CHAR(2); DATE; TIME; JSON"),
     "response": listed("NULL; ERROR; DEFAULT -4; DEFAULT '5'"),
 }
-
-
-def without_layout(text: str | None) -> str | None:
-    try:
-        return json.dumps(json.loads(text or "", parse_float=lambda digits: {"digits": digits}), sort_keys=True)
-    except ValueError:
-        return None
-
-
-def excuse(found: Difference) -> str | None:
-    ours, theirs = found.ours.value, found.mariadb.value
-    document = found.verdict in ("answer", "stored") and without_layout(ours)
-    if document and ours != theirs and document == without_layout(theirs):
-        return "MariaDB's document, with MySQL's spaces and order of keys"
-    given = " ".join([found.call.sql, *found.row.values()])
-    is_too_large = any(int(digits) >= 2**63 for digits in re.findall(r"(?<![-\d])\d{19,20}(?![.\d])", given))
-    # Its -1 fits the DECIMAL that the number does not fit, and is then no date.
-    is_no_date = ours is None and "DECIMAL(4,1)" in given and found.call.target in ("w_date", "w_moment")
-    if is_too_large and ((found.mysql.value or "").startswith("-") or is_no_date):
-        return "MySQL wraps a JSON number that is beyond BIGINT around"
-    return None

@@ -1,6 +1,5 @@
 """Numeric functions, operators and aggregates."""
 
-from ..calls import Difference
 from ..values import listed
 
 FORMS = listed("""
@@ -46,14 +45,3 @@ POOLS: dict[str, list[str]] = {
     "of_group": listed("{quotient}; {2|-7|0.1} / {3|4}; {SUM|AVG|MAX}({quotient}); AVG({column}); SUM({column}) / 3"),
     "frame": listed("PARTITION BY g.id % 2; ORDER BY g.id; ORDER BY g.id ROWS BETWEEN 1 PRECEDING AND 1 FOLLOWING"),
 }
-
-
-def excuse(found: Difference) -> str | None:
-    arguments = [found.row.get(argument, argument) for argument in found.call.arguments]
-    divides = "/" in found.call.sql or "AVG" in found.call.sql
-    if found.verdict == "warning" and not found.ours.warns and "SELECT" in found.call.sql and divides:
-        return "whether a quotient passes through a temporary table, which notes its rounding, depends on the plan"
-    may_skip = "NULL" in arguments or " BETWEEN " in found.call.sql or " IN " in found.call.sql
-    if may_skip and (found.verdict == "warning" or found.ours.error == 1292):
-        return "whether an argument that cannot change the result is converted is left open"
-    return None

@@ -1,6 +1,5 @@
 """Functions of the session, of encryption and of compression."""
 
-from ..calls import Difference
 from ..values import listed
 
 FORMS = listed("""
@@ -20,7 +19,3 @@ POOLS: dict[str, list[str]] = {
         '00112233445566778899aabbccddeeff'; '0011223-34455-6677-8899-aabbccddeeff'; {text}
     """),
 }
-
-
-def excuse(found: Difference) -> str | None:
-    return None

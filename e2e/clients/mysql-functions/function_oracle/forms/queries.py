@@ -1,6 +1,5 @@
 """Functions of windows, groups, rows and locks."""
 
-from ..calls import Difference
 from ..values import listed
 
 FORMS = listed("""
@@ -19,10 +18,3 @@ POOLS = {
     "one": ["FROM g ORDER BY g.id LIMIT {0|1|3}, 1"],
     "sorted": listed("{g.number!}; {g.text!} DESC; {g.date!}; {g.time!}"),
 }
-
-
-def excuse(found: Difference) -> str | None:
-    is_extra = found.ours.error == 1292 or (found.verdict == "warning" and found.ours.warns)
-    if is_extra and found.call.form.startswith("ROW(") and found.call.arguments[1::2].count("'3x'"):
-        return "whether the second pair is read once the first has decided the result is open"
-    return None

@@ -1,7 +1,5 @@
 """Strings, and choices between values."""
 
-from ..calls import Difference
-from ..judge import LACKS_FORM
 from ..values import COLUMNS, listed
 
 FORMS = listed("""
@@ -68,20 +66,3 @@ POOLS: dict[str, list[str]] = {
         '[a-c]{2}'"""),
     "flags": listed("''; 'c'; 'i'; 'ic'; 'm'; 'n'; 'x'"),
 }
-
-
-def excuse(found: Difference) -> str | None:
-    ours, theirs = found.ours, [it for it in (found.mariadb, found.mysql) if it.error not in LACKS_FORM]
-    arguments = [*found.call.arguments, *found.row.values()]
-    if found.verdict == "warning" and "NULL" in arguments:
-        return "which arguments are converted beside a NULL is open"
-    seeks_nothing = [found.row.get(first, first) for first in arguments[:1]] == ["''"]
-    if found.call.sql.startswith("LOCATE(") and seeks_nothing and not "".join(arguments).isascii():
-        return "the servers give the place of an empty string in bytes"
-    if "GROUP_CONCAT" in found.call.sql and "c_json" in found.row and "DESC" not in found.call.sql and not ours.error:
-        return "in GROUP_CONCAT, MySQL does not sort JSON in its documented order"
-    if found.call.sql.startswith(("CHR(x'", "CRC32(x'")) and len(theirs) == 1:
-        return "x'…' is a number as in MySQL, which lacks this function"
-    if ours.error == 1366 and found.place == "lax" and found.call.target == "w_text" and all(it.warns for it in theirs):
-        return "a text column refuses bytes that are not UTF-8 in every mode"
-    return None
