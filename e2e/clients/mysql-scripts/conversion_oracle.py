@@ -29,6 +29,7 @@ EXCUSES = {
     "MySQL refuses a query that compares a date with no date": rf"compare: (?:'|0x).* to {DAY}",
     "MySQL refuses a default that MariaDB's dumps have": rf"default: (?:.* to TEXT|{DAY} ')",
     "MySQL refuses a default with another error": r"default: '.* to DECIMAL",
+    "MySQL refuses the fraction of a number that is stored as a date": rf"store strict: DECIMAL.* to {DAY}",
     "Without strict mode, another substitute replaces a value that does not fit": (
         rf"(?:alter|cast|store lax): .* to (?:{TIME}|SET|ENUM)|(?:alter|cast): {NUMBER}.* to {DAY}"
     ),

@@ -42,10 +42,7 @@ impl Fit {
             Some(digits) => moment.rounded(digits).whole(digits),
             None => moment.date(),
         };
-        let read = read_date::moment(value).map(|read| read_date::Read {
-            is_whole: read.is_whole && !read_date::loses_fraction(value, read),
-            ..read
-        });
+        let read = read_date::moment(value);
         let fits = |read: &read_date::Read| {
             let moment = read.moment;
             let has_zero = moment.month == 0 || moment.day == 0;
@@ -61,7 +58,7 @@ impl Fit {
             }
             Some(read) if fits(&read) => {
                 let loses_time = digits.is_none() && read.moment.time_micros() >= SECOND_US;
-                if loses_time {
+                if loses_time || read_date::loses_fraction(value, read) {
                     self.note_truncated();
                 }
                 Ok(Value::Text(print(read.moment)))

@@ -101,6 +101,8 @@ def of_misreading(found: Difference) -> str | None:
         return "MySQL encodes or refuses bytes in a document, where 0.5.0 stores their text"
     if mysql.error in REFUSES_FORM and is_same_content(without_zeros(ours.value), found.mariadb.value):
         return "a time in a document has MySQL's six digits, also in a form of MariaDB"
+    if found.place == "strict" and call.target in TIME_COLUMNS and ours.warns == found.mariadb.warns == NOTED:
+        return "MySQL refuses the fraction of a number that is stored as a date"
     if "6135667" in (mysql.value or ""):
         return "MySQL counts the week of month 0 below zero"
     if ours.warns == found.mariadb.warns == WARNED and re.search(TIME, given) and re.search(COMPARISON, call.sql):
