@@ -12,8 +12,10 @@ RULES = [
     *["CHECK (s <> 'e')", "CHECK (s <> t)", "CHECK (s NOT IN ('', 'f'))"],
     "UNIQUE ((LEFT(s, 2)))",
 ]
+# MySQL 8.4 runs this comment. Tidegate announces an earlier version, so it skips the hint and uses its indexes.
+UNINDEXED = "/*!80400 USE INDEX () */"
 # MySQL would seek in an index that pads otherwise than the comparison.
-MATCHES = "SELECT GROUP_CONCAT(id ORDER BY id) FROM w USE INDEX () WHERE"
+MATCHES = "SELECT GROUP_CONCAT(id ORDER BY id) FROM w {unindexed} WHERE"
 CONDITIONS = [
     *["{c} {sign} {a}", "{a} {sign} {c}", "{c} {sign} {d}", "{c} IN ({a}, {b})", "{c} NOT IN ({a}, {b})"],
     *["{c} BETWEEN {a} AND {b}", "{c} LIKE {prefix}", "{c} LIKE {a}", "CONCAT({c}, ' ') {sign} {a}", "s = BINARY {a}"],
@@ -31,12 +33,12 @@ QUERIES = [
     "SELECT GROUP_CONCAT(id ORDER BY s{way}, id) FROM w",
     "SELECT id, RANK() OVER (ORDER BY s), COUNT(*) OVER (PARTITION BY s) FROM w ORDER BY id",
     # MySQL would lose rows in a key on a prefix whose collation counts case.
-    "SELECT COUNT(*) FROM w USE INDEX () JOIN w v USE INDEX () ON w.{c} {sign} v.{d}",
+    "SELECT COUNT(*) FROM w {unindexed} JOIN w v {unindexed} ON w.{c} {sign} v.{d}",
     "SELECT COUNT(*) FROM (SELECT CONCAT(s, ' ') k FROM w LIMIT 99) d JOIN w ON k = {c}",
     "SELECT id FROM w WHERE {c} IN (SELECT {d} FROM w WHERE id < 5) ORDER BY id",
     "SELECT id FROM w WHERE s >= ALL (SELECT t FROM w WHERE id < 4) ORDER BY id",
     # By its index alone, MySQL would compare the numbers of an ENUM.
-    "SELECT id FROM w WHERE {c} = (SELECT {extreme}({c}) FROM w USE INDEX ()) ORDER BY id",
+    "SELECT id FROM w WHERE {c} = (SELECT {extreme}({c}) FROM w {unindexed}) ORDER BY id",
     "WITH RECURSIVE r (k) AS (SELECT s FROM w WHERE id < 4 UNION SELECT s FROM w, r WHERE t = k) SELECT SUM(1) FROM r",
 ]
 WRITES = [
@@ -56,6 +58,7 @@ LINKED_WRITES = [
 def filled(draw: random.Random, form: str) -> str:
     a, b, other = (f"'{draw.choice(TEXTS)}'" for _ in range(3))
     return form.format(
+        unindexed=UNINDEXED,
         a=a,
         b=b,
         c=draw.choice("sste"),
